@@ -70,6 +70,12 @@ class Options:
     retry_backoff_max: float = 600
     retry_jitter: bool = True
 
+    # Celery does not have these options.
+    record_retry_errors: bool = False
+    """Whether a retry after an exception adds the error to the job's history, as a failure."""
+    drop_invalid_result: bool = False
+    """Whether the job succeeds without its result if that cannot be encoded."""
+
 
 class BaseTask(Options):
     """Runs a function between hooks. It does not use the database."""
@@ -142,8 +148,9 @@ class BaseTask(Options):
     ) -> exceptions.Retry:
         """Run the job again later, and raise `Retry`, or return it without `throw`.
 
-        The run counts as failed if `exc` is given or the task is handling an exception. If no
-        retry is left, this raises `exc`, or else `MaxRetriesExceededError`.
+        If no retry is left, this raises `exc`, or else `MaxRetriesExceededError`. With the task's
+        option `record_retry_errors`, the run counts as failed if `exc` is given or the task is
+        handling an exception.
         """
         _unsupported.reject_options(options)
         request = self.request
@@ -238,7 +245,8 @@ class BaseTask(Options):
             try:
                 self.before_start(request.id, request.args, request.kwargs)
                 value = self(*request.args, **request.kwargs)
-                if keep:
+                # After a call of `retry`, the value is not the job's result.
+                if keep and request.next_run is None:
                     keep(value)
             except postponements():
                 raise

@@ -48,7 +48,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         outcomes[job.job_id] = value, "SUCCESS"
         # This precedes the hooks, which may change the value.
         if not header.get("ignore_result", task.ignore_result):
-            encoded = _encode_result(job, saved, value)
+            encoded = _encode_result(task, job, saved, value)
 
     try:
         outcome = task._run_once(request, job_run, keep_result)
@@ -64,7 +64,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         raise
     if not isinstance(outcome, NextRun):
         return encoded
-    outcomes.pop(job.job_id, None)  # the task may have returned after its call of `retry`
+    outcomes.pop(job.job_id, None)  # a hook may have called `retry` after the task's return
     raise _retry(task, job, saved, outcome)
 
 
@@ -115,19 +115,29 @@ def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
     return bool(job.lost) and (bool(task.time_limit) or job._claim.is_overdue(time.monotonic()))
 
 
-def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
-    """Return the result to store. The work is done, so an invalid value is no failure."""
+def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
+    """Return the result to store. Raises EncodeError, which is the task's failure."""
     try:
         encoded = _json.encode({"result": value})
-        text = json_text(encoded)  # it rejects keys that jsonb cannot store
     except Exception as error:
-        log_job(logging.WARNING, job, "result dropped: %s", error)
-        return _stored.dropped_result(error)
+        if not task.drop_invalid_result:
+            raise
+        return _drop_result(job, error)
+    try:
+        text = json_text(encoded)
+    except Exception as error:
+        # The types are supported, but jsonb cannot store the value. No handler fails for that.
+        return _drop_result(job, error)
     if len(text) > SMALL_RESULT:
         # A worker cannot read max_payload. If the database drops the result, the worker logs that,
         # and this note tells a handle that there was one.
         saved.note_result()
     return encoded
+
+
+def _drop_result(job: RunningJob, error: Exception) -> dict[str, Any]:
+    log_job(logging.WARNING, job, "result dropped: %s", error)
+    return _stored.dropped_result(error)
 
 
 def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> Snooze:
@@ -139,7 +149,7 @@ def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> 
         return Snooze(next_run.delay)
 
     text, _, log_text = describe(cause, task.__module__.partition(".")[0])
-    is_recorded = saved.add_retry(values, text)
+    is_recorded = saved.add_retry(values, text if task.record_retry_errors else None)
     log_job(
         logging.WARNING,
         job,

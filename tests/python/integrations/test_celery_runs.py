@@ -61,7 +61,55 @@ def warnings_in(caplog):
     return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
 
 
+class Recorded(Task):
+    record_retry_errors = True
+
+
+class TestRetriesByDefault:
+    """The manual of 0.6 describes these results."""
+
+    def test_a_retry_is_not_a_failure(self, app, tasks, client, conn, caplog):
+        @app.task(autoretry_for=(OSError,))
+        def sync():
+            raise OSError("down")
+
+        handle = sync.delay()
+        report = tasks.worker().run(until_idle=True)
+
+        job = job_of(client, handle)
+        assert (handle.state, repr(handle.result)) == ("RETRY", "OSError('down')")
+        assert (job.attempt, job.last_error, client.get_job_errors(job.job_id)) == (0, None, [])
+        assert (report.retried, report.released, retrying(client)) == (0, 1, [])
+        metrics = next(one for one in client.queue_metrics() if one.queue == "default")
+        assert metrics.retrying == 0
+        assert not conn.execute("select sum(retried) from pgq_sql.queue_minute").fetchone()[0]
+        assert ["OSError: down" in text for text in warnings_in(caplog)] == [True]
+
+    def test_a_shared_task_can_record_its_errors(self, tasks, client):
+        App(tasks)
+
+        @shared_task(bind=True, record_retry_errors=True)
+        def sync(self):
+            return self.retry(exc=OSError("down"), throw=False)
+
+        job_id = job_of(client, sync.delay()).job_id
+        assert tasks.worker().run(until_idle=True).retried == 1
+        assert retrying(client) == [job_id]
+
+    def test_a_returned_retry_is_not_a_result(self, app, tasks, client, caplog):
+        handle = app.task(lambda self: self.retry(throw=False), name="poll", bind=True).delay()
+        drain(client, tasks)
+        assert handle.state == "RETRY"
+        assert [one.levelname for one in caplog.records if one.levelno > logging.INFO] == [
+            "WARNING"
+        ]
+
+
 class TestRetries:
+    @pytest.fixture
+    def app(self, tasks):
+        return App(tasks, task_cls=Recorded)
+
     def test_an_outage_is_visible(self, app, tasks, client, conn):
         @app.task(bind=True, autoretry_for=(OSError,), max_retries=50, default_retry_delay=0)
         def sync(self):
@@ -193,16 +241,33 @@ class TestRetries:
 
 
 class TestResults:
+    def test_an_unsupported_type_fails_the_task(self, app, tasks, client):
+        """The manual of 0.6 says that other types raise EncodeError."""
+        hooks = []
+        task = app.task(
+            lambda: object(),
+            name="report",
+            on_success=lambda *_: hooks.append("success"),
+            on_failure=lambda *_: hooks.append("failure"),
+        )
+        handle = task.delay()
+        drain(client, tasks)
+        assert (handle.state, hooks) == ("FAILURE", ["failure"])
+        assert client.count_matching({"state": "dead"}) == 1
+        with pytest.raises(celery.EncodeError):
+            handle.get(60)
+
     @pytest.mark.parametrize(
-        "value",
-        [object(), "x" * 1_500_000, {"\0": 1}, 10**5000],
-        ids=lambda one: type(one).__name__,
+        ("value", "drop"),
+        [(object(), True), ("x" * 1_500_000, False), ({"\0": 1}, False), (10**5000, True)],
+        ids=["type", "size", "key", "number"],
     )
-    def test_a_result_that_cannot_be_stored(self, app, tasks, caplog, value):
+    def test_a_result_that_cannot_be_stored(self, app, tasks, caplog, value, drop):
         hooks = []
         task = app.task(
             lambda: value,
             name="report",
+            drop_invalid_result=drop,
             on_success=lambda *_: hooks.append("success"),
             on_failure=lambda *_: hooks.append("failure"),
         )
@@ -304,7 +369,7 @@ class TestHooks:
             if self.request.retries < 2:
                 self.retry(countdown=0, throw=False)
 
-        @app.task(bind=True, base=type("Persistent", (Task,), {hook: retry_twice}))
+        @app.task(bind=True, base=type("Persistent", (Recorded,), {hook: retry_twice}))
         def deliver(self):
             runs.append(self.request.retries)
             if hook == "on_failure" and self.request.retries < 2:
@@ -322,7 +387,7 @@ class TestHooks:
         def postpone(self, *_):
             self.retry(countdown=500, throw=False)
 
-        @app.task(bind=True, on_retry=postpone)
+        @app.task(bind=True, base=Recorded, on_retry=postpone)
         def page(self, number):
             return number or self.retry(args=[2], exc=OSError("down"), countdown=0)
 
@@ -435,7 +500,7 @@ class TestUpdateState:
     def test_it_belongs_to_one_run_and_does_not_end_a_failure(self, app, tasks, client):
         states = []
 
-        @app.task(bind=True, default_retry_delay=0)
+        @app.task(bind=True, base=Recorded, default_retry_delay=0)
         def export(self):
             states.append(self.AsyncResult(self.request.id).state)
             self.update_state(state="PROGRESS")

@@ -12,7 +12,7 @@ tasks = Tasks(Client())
 app = App(tasks)
 
 
-@app.task(bind=True, queue="pages")
+@app.task(bind=True, queue="pages", record_retry_errors=True)
 def fetch(self, page):
     if not self.request.retries:
         raise self.retry(args=[page + 1], countdown=0, exc=OSError("down"))
