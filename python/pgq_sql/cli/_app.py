@@ -94,7 +94,7 @@ def _load(name: str, panel: str, module_name: str) -> Any:
 
 
 def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
-    """Pass an optional text parameter on unchanged.
+    """Pass an optional text parameter on without validation.
 
     Recent versions of Typer, which have `get_runtime_param`, validate even the default of `--dsn`
     with pydantic. A command such as `pgq stats` starts much faster without that import.
@@ -103,7 +103,12 @@ def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
     is_text = kind in (str, str | None, list[str] | None)
     has_checks = parameter.required or declared.parser or declared.callback
     if is_text and not has_checks and hasattr(parameter, "get_runtime_param"):
-        parameter.process_value = lambda _context, value: value
+        parameter.process_value = _as_declared
+
+
+def _as_declared(_context: object, value: object) -> object:
+    """The parser gives an argument's words as a tuple, which psycopg would send as a record."""
+    return (list(value) or None) if isinstance(value, tuple) else value
 
 
 def _adapt_parameters(command: Any, host: Host) -> None:

@@ -97,6 +97,13 @@ def test_a_mistyped_queue_suggests_the_nearest(database, client):
     assert "Did you mean" not in pgq(database, "stats", "video", fails=True).err
 
 
+@pytest.mark.parametrize("names", [["a", "b"], ["-q", "a", "-q", "b"]])
+def test_an_optional_list_of_queues_reaches_the_database(database, client, names):
+    for name in "abc":
+        client.create_queue(name)
+    assert [one["queue"] for one in pgq_json(database, "stats", *names)] == ["a", "b"]
+
+
 def test_pause_and_resume_all(database, client):
     client.drop_queue("q")
     assert "no queues yet" in pgq(database, "pause", "--all").err
