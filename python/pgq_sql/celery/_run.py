@@ -116,7 +116,7 @@ def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
-    """Return the result to store. Raises EncodeError, which is the task's failure."""
+    """Return the result to store. An exception from this function fails the task."""
     try:
         encoded = _json.encode({"result": value})
     except Exception as error:
@@ -126,7 +126,7 @@ def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object)
     try:
         text = json_text(encoded)
     except Exception as error:
-        # The types are supported, but jsonb cannot store the value. No handler fails for that.
+        # jsonb cannot store the value. The worker also drops such results of other handlers.
         return _drop_result(job, error)
     if len(text) > SMALL_RESULT:
         # A worker cannot read max_payload. If the database drops the result, the worker logs that,

@@ -107,7 +107,7 @@ def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
 
 
 def _as_declared(_context: object, value: object) -> object:
-    """The parser gives an argument's words as a tuple, which psycopg would send as a record."""
+    """Turn the parser's tuple of words into the `list[str] | None` that a command declares."""
     return (list(value) or None) if isinstance(value, tuple) else value
 
 
