@@ -457,7 +457,7 @@ set local pgq_install.added_functions = '{
 "_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
 "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
-"_policy_frees_key_on_claim(text)", "_policy_serializes(text)",
+"_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
 "_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
@@ -628,7 +628,8 @@ set local pgq_install.added_functions = '{
 "next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
 "pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
 "pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
-"pause_schedule(text)", "poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
+"pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
+"pop(text,integer)", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
 "queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
@@ -3696,6 +3697,7 @@ as $$
       ('claim_group', 'function', '{worker}', '0001', 'worker'),
       ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
@@ -4621,6 +4623,7 @@ begin
     '_policy(queue,text,interval,text,text)',
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
+    '_poll_queues(text[],boolean)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -5044,6 +5047,7 @@ begin
     'pause_queue_until(text,timestamp with time zone,interval)',
     'pause_schedule(text)',
     'poll_queues(text[])',
+    'poll_queues_expecting_commits(text[])',
     'pop(text,integer)',
     'promote(bigint)',
     'publish(text,jsonb,integer,interval,timestamp with time '
@@ -43245,9 +43249,100 @@ $$;
 
 comment on function _next_claim is 'Private: tells a consumer that has just claimed from a queue when to claim again.';
 
+-- _poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
+--
+-- Locks:  with expects_commits, as _no_open_producer.
+-- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
+-- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
+--         work. A running job counts, because only a sweep checks its lease. This costs a few index
+--         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
+--         An expired job also makes its dead-letter queue due, in case only that has a consumer.
+--         A producer that commits while the query runs can be missed, because the query tests its
+--         lock after taking the snapshot. A second statement would cost half as much again.
+create or replace function _poll_queues(queues text[], expects_commits boolean)
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  expiring constant bigint[] := array(
+    select distinct unnest(array[e.id,
+      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
+    from (
+      select _queue_of(j.lane_id) from job j
+      where j.expires_at <= clock order by j.expires_at desc limit 100
+    ) e (id));
+  has_producer_of_all constant boolean :=
+    case when expects_commits then not _lock_is_free(_lane_lock_key(_all_lanes())) end;
+begin
+  perform _check_queue_list(queues);
+  return query
+  select u.ordinal, q.name::text collate "default",
+    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
+  from unnest(queues) with ordinality u (pattern, ordinal)
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
+  cross join lateral (
+    select least(
+      (select min(least(oldest.run_at, case
+           when not expects_commits then null
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
+       from lane l
+       left join _watermark(l.id) m on m.head <= clock
+       left join lateral (
+         select j.run_at
+         from job j
+         where j.lane_id = l.id
+           and j.lane_id > 0
+           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+         order by j.run_at, j.id
+         limit 1
+       ) oldest on true
+       where l.id between _first_lane(q.id) and _last_lane(q.id)),
+      (select s.due_at from schedule s
+       where s.queue = q.name and s.due_at < 'infinity'
+         and (not q.paused or _pause_end(q.id) < 'infinity')
+       order by s.due_at limit 1),
+      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
+       where d.queue_id = q.id and not d.blocks
+         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+       order by d.dead_at limit 1),
+      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
+       where p.queue_id = q.id
+       order by p.purge_at limit 1),
+      (select k.sweep_at from dedup k
+       where k.queue_id = q.id and k.sweep_at is not null
+       order by k.sweep_at limit 1),
+      (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (expiring) then clock end) as at
+    offset 0
+  ) due;
+end
+$$;
+
+comment on function _poll_queues is 'Private: finds the queues that match names or patterns, and when each next needs a claim.';
+
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  for a pattern, as poll_queues.
+-- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -43267,9 +43362,7 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          -- poll_queues also returns these values for a running job and for an open producer.
-          when polled.due_in in ('0', _commit_check_interval())
-            then claim_delay_ms(polled.queue, max_ms)
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;
@@ -43357,89 +43450,17 @@ $comment$;
 
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  as _no_open_producer.
--- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
--- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
---         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
---         An expired job also makes its dead-letter queue due, in case only that has a consumer.
---         A producer that commits while the query runs can be missed, because the query tests its
---         lock after taking the snapshot. A second statement would cost half as much again.
+-- Locks:  none.
+-- Raises: as _poll_queues.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
 language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  expiring constant bigint[] := array(
-    select distinct unnest(array[e.id,
-      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
-    from (
-      select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 100
-    ) e (id));
-  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
-  perform _check_queue_list(queues);
-  return query
-  select u.ordinal, q.name::text collate "default",
-    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
-  from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
-  cross join lateral (
-    select least(
-      (select min(least(oldest.run_at, case
-           -- The commit of an open producer may send no notification.
-           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
-             and not _is_paused(q.id, q.paused)
-           then clock + _commit_check_interval() end))
-       from lane l
-       left join _watermark(l.id) m on m.head <= clock
-       left join lateral (
-         select j.run_at
-         from job j
-         where j.lane_id = l.id
-           and j.lane_id > 0
-           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-         order by j.run_at, j.id
-         limit 1
-       ) oldest on true
-       where l.id between _first_lane(q.id) and _last_lane(q.id)),
-      (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity'
-         and (not q.paused or _pause_end(q.id) < 'infinity')
-       order by s.due_at limit 1),
-      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
-       where d.queue_id = q.id and not d.blocks
-         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
-       order by d.dead_at limit 1),
-      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
-       where p.queue_id = q.id
-       order by p.purge_at limit 1),
-      (select k.sweep_at from dedup k
-       where k.queue_id = q.id and k.sweep_at is not null
-       order by k.sweep_at limit 1),
-      (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (expiring) then clock end) as at
-    offset 0
-  ) due;
+  return query select * from _poll_queues(queues, expects_commits => false);
 end
 $$;
 
@@ -43453,8 +43474,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 
 * Zero means that the queue has ready or running jobs, or needs maintenance.
 * Null means that the consumer can wait indefinitely.
-* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
-  unless the queue is paused.
+
+The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -43463,6 +43484,39 @@ Errors: 22023.
 
 Example:
   select * from pgq_sql.poll_queues(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
+$comment$;
+
+-- poll_queues_expecting_commits: like poll_queues, but an open producer also makes a queue due.
+--
+-- Locks:  as _no_open_producer.
+-- Raises: as _poll_queues.
+create or replace function poll_queues_expecting_commits(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _poll_queues(queues, expects_commits => true);
+end
+$$;
+
+comment on function poll_queues_expecting_commits is $comment$
+Returns the rows of `poll_queues`, with a shorter wait for queues that have an open producer.
+
+While another transaction that has enqueued to a queue is open, the queue's `due_in` is at most 0.5
+seconds, unless the queue is paused. The commit of that transaction may send no notification, so
+poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
+
+Arguments:
+  queues: Queue names, and patterns in which `*` stands for any characters.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues_expecting_commits(queues => array['email*', 'reports']);
   -- 1 | emails | 00:00:00
 $comment$;
 

@@ -455,7 +455,7 @@ set local pgq_install.added_functions = '{
 "_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
 "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
-"_policy_frees_key_on_claim(text)", "_policy_serializes(text)",
+"_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
 "_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
@@ -626,7 +626,8 @@ set local pgq_install.added_functions = '{
 "next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
 "pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
 "pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
-"pause_schedule(text)", "poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
+"pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
+"pop(text,integer)", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
 "queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
@@ -16194,9 +16195,7 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          -- poll_queues also returns these values for a running job and for an open producer.
-          when polled.due_in in ('0', _commit_check_interval())
-            then claim_delay_ms(polled.queue, max_ms)
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;
@@ -16254,75 +16253,9 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  expiring constant bigint[] := array(
-    select distinct unnest(array[e.id,
-      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
-    from (
-      select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 100
-    ) e (id));
-  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
-  perform _check_queue_list(queues);
-  return query
-  select u.ordinal, q.name::text collate "default",
-    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
-  from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
-  cross join lateral (
-    select least(
-      (select min(least(oldest.run_at, case
-           -- The commit of an open producer may send no notification.
-           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
-             and not _is_paused(q.id, q.paused)
-           then clock + _commit_check_interval() end))
-       from lane l
-       left join _watermark(l.id) m on m.head <= clock
-       left join lateral (
-         select j.run_at
-         from job j
-         where j.lane_id = l.id
-           and j.lane_id > 0
-           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-         order by j.run_at, j.id
-         limit 1
-       ) oldest on true
-       where l.id between _first_lane(q.id) and _last_lane(q.id)),
-      (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity'
-         and (not q.paused or _pause_end(q.id) < 'infinity')
-       order by s.due_at limit 1),
-      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
-       where d.queue_id = q.id and not d.blocks
-         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
-       order by d.dead_at limit 1),
-      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
-       where p.queue_id = q.id
-       order by p.purge_at limit 1),
-      (select k.sweep_at from dedup k
-       where k.queue_id = q.id and k.sweep_at is not null
-       order by k.sweep_at limit 1),
-      (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (expiring) then clock end) as at
-    offset 0
-  ) due;
+  return query select * from _poll_queues(queues, expects_commits => false);
 end
 $$;
 
@@ -18790,6 +18723,7 @@ as $$
       ('claim_group', 'function', '{worker}', '0001', 'worker'),
       ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
@@ -32660,6 +32594,7 @@ begin
     '_policy(queue,text,interval,text,text)',
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
+    '_poll_queues(text[],boolean)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -33083,6 +33018,7 @@ begin
     'pause_queue_until(text,timestamp with time zone,interval)',
     'pause_schedule(text)',
     'poll_queues(text[])',
+    'poll_queues_expecting_commits(text[])',
     'pop(text,integer)',
     'promote(bigint)',
     'publish(text,jsonb,integer,interval,timestamp with time '
@@ -33242,6 +33178,85 @@ begin
     'timeline',
     'worker_report',
     'workers']);
+end
+$$;
+
+create or replace function _poll_queues(queues text[], expects_commits boolean)
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  expiring constant bigint[] := array(
+    select distinct unnest(array[e.id,
+      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
+    from (
+      select _queue_of(j.lane_id) from job j
+      where j.expires_at <= clock order by j.expires_at desc limit 100
+    ) e (id));
+  has_producer_of_all constant boolean :=
+    case when expects_commits then not _lock_is_free(_lane_lock_key(_all_lanes())) end;
+begin
+  perform _check_queue_list(queues);
+  return query
+  select u.ordinal, q.name::text collate "default",
+    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
+  from unnest(queues) with ordinality u (pattern, ordinal)
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
+  cross join lateral (
+    select least(
+      (select min(least(oldest.run_at, case
+           when not expects_commits then null
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
+       from lane l
+       left join _watermark(l.id) m on m.head <= clock
+       left join lateral (
+         select j.run_at
+         from job j
+         where j.lane_id = l.id
+           and j.lane_id > 0
+           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+         order by j.run_at, j.id
+         limit 1
+       ) oldest on true
+       where l.id between _first_lane(q.id) and _last_lane(q.id)),
+      (select s.due_at from schedule s
+       where s.queue = q.name and s.due_at < 'infinity'
+         and (not q.paused or _pause_end(q.id) < 'infinity')
+       order by s.due_at limit 1),
+      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
+       where d.queue_id = q.id and not d.blocks
+         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+       order by d.dead_at limit 1),
+      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
+       where p.queue_id = q.id
+       order by p.purge_at limit 1),
+      (select k.sweep_at from dedup k
+       where k.queue_id = q.id and k.sweep_at is not null
+       order by k.sweep_at limit 1),
+      (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (expiring) then clock end) as at
+    offset 0
+  ) due;
 end
 $$;
 
@@ -33657,6 +33672,18 @@ begin
   from retry_state s
   where s.job_id = get_retry_state.job_id
     and exists (select from _stored_job(get_retry_state.job_id, _now()));
+end
+$$;
+
+create or replace function poll_queues_expecting_commits(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _poll_queues(queues, expects_commits => true);
 end
 $$;
 
@@ -37607,8 +37634,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 
 * Zero means that the queue has ready or running jobs, or needs maintenance.
 * Null means that the consumer can wait indefinitely.
-* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
-  unless the queue is paused.
+
+The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -40020,6 +40047,8 @@ comment on function _oldest_orphans is 'Private: returns those of a queue''s old
 
 comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
 
+comment on function _poll_queues is 'Private: finds the queues that match names or patterns, and when each next needs a claim.';
+
 comment on function _prepare_first_registration is 'Private: checks for a failover in a session that has never registered as a producer, and returns an empty list of lanes in the form of _registered_lanes.';
 
 comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
@@ -40083,6 +40112,23 @@ Example:
   select pgq_sql.save_retry_state(job_id => 1, token => 1, retries => 1, error => 'timeout');
   select retries, failures from pgq_sql.get_retry_state(job_id => 1);
   -- 1 | 1
+$comment$;
+
+comment on function poll_queues_expecting_commits is $comment$
+Returns the rows of `poll_queues`, with a shorter wait for queues that have an open producer.
+
+While another transaction that has enqueued to a queue is open, the queue's `due_in` is at most 0.5
+seconds, unless the queue is paused. The commit of that transaction may send no notification, so
+poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
+
+Arguments:
+  queues: Queue names, and patterns in which `*` stands for any characters.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues_expecting_commits(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
 $comment$;
 
 comment on function save_retry_state is $comment$

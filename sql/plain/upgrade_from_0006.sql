@@ -215,15 +215,15 @@ set local pgq_install.added_functions = '{
 "_is_own_function(text)", "_is_stop_announced(bigint,bigint)",
 "_lock_oldest_dead_jobs(text,integer,bigint[])", "_max_tested_buckets()",
 "_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
-"_oldest_orphans(text,integer)", "_own_objects()", "_prepare_first_registration()",
-"_reader_findings()",
+"_oldest_orphans(text,integer)", "_own_objects()", "_poll_queues(text[],boolean)",
+"_prepare_first_registration()", "_reader_findings()",
 "_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
 "_record_stopped_attempts(bigint[])", "_recover_late_jobs(bigint,integer)",
 "_reject_follow_up_queue(text)", "_released_failures(bigint)", "_request_may_wait(job_request)",
 "_schema_functions()", "_schema_relations()", "_set_deferred_maintenance(boolean)",
 "_sweep_is_done(bigint,double precision)", "_sweep_retry_states(integer)",
 "_sweep_stopping_leases(integer)", "announce_stop(bigint[],bigint[])", "get_retry_state(bigint)",
-"save_retry_state(bigint,bigint,integer,jsonb,text)"}';
+"poll_queues_expecting_commits(text[])", "save_retry_state(bigint,bigint,integer,jsonb,text)"}';
 
 set local pgq_install.other_functions = '{
 "_absent(bigint)", "_add_done_day(timestamp with time zone)", "_adopt(bigint[],bigint)",
@@ -4998,67 +4998,6 @@ $$;
 
 comment on function _next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer) is 'Private: returns the ctids of the jobs that may run next in the given groups.';
 
-create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
-returns integer
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  polled record;
-begin
-  if max_ms is null or max_ms < 1 then
-    raise exception 'max_ms must be at least 1'
-      using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
-  end if;
-  if strpos(queue collate "C", '*') > 0 then
-    for polled in select * from poll_queues(array[queue]) loop
-      begin
-        max_ms := least(max_ms, case
-          -- poll_queues also returns these values for a running job and for an open producer.
-          when polled.due_in in ('0', _commit_check_interval())
-            then claim_delay_ms(polled.queue, max_ms)
-          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
-      exception when sqlstate 'JQ001' then
-        null;
-      end;
-    end loop;
-    return max_ms;
-  end if;
-
-  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
-end
-$$;
-
-comment on function claim_delay_ms(text,integer) is $comment$
-Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
-
-The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
-special cases:
-
-* The result is 50 if that time has already passed, for example because another transaction has
-  locked the job that is due.
-* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
-* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
-  work. The next claim continues that work.
-
-Arguments:
-  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
-    result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
-    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
-    of more than a minute, or if no consumer was idle when it was enqueued.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.create_queue('reports');
-  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
-  -- 5000
-$comment$;
-
 create or replace function next_run_at(queue text)
 returns timestamptz
 language plpgsql
@@ -5105,75 +5044,9 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  expiring constant bigint[] := array(
-    select distinct unnest(array[e.id,
-      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
-    from (
-      select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 100
-    ) e (id));
-  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
-  perform _check_queue_list(queues);
-  return query
-  select u.ordinal, q.name::text collate "default",
-    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
-  from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
-  cross join lateral (
-    select least(
-      (select min(least(oldest.run_at, case
-           -- The commit of an open producer may send no notification.
-           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
-             and not _is_paused(q.id, q.paused)
-           then clock + _commit_check_interval() end))
-       from lane l
-       left join _watermark(l.id) m on m.head <= clock
-       left join lateral (
-         select j.run_at
-         from job j
-         where j.lane_id = l.id
-           and j.lane_id > 0
-           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-         order by j.run_at, j.id
-         limit 1
-       ) oldest on true
-       where l.id between _first_lane(q.id) and _last_lane(q.id)),
-      (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity'
-         and (not q.paused or _pause_end(q.id) < 'infinity')
-       order by s.due_at limit 1),
-      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
-       where d.queue_id = q.id and not d.blocks
-         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
-       order by d.dead_at limit 1),
-      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
-       where p.queue_id = q.id
-       order by p.purge_at limit 1),
-      (select k.sweep_at from dedup k
-       where k.queue_id = q.id and k.sweep_at is not null
-       order by k.sweep_at limit 1),
-      (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (expiring) then clock end) as at
-    offset 0
-  ) due;
+  return query select * from _poll_queues(queues, expects_commits => false);
 end
 $$;
 
@@ -5187,8 +5060,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 
 * Zero means that the queue has ready or running jobs, or needs maintenance.
 * Null means that the consumer can wait indefinitely.
-* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
-  unless the queue is paused.
+
+The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -6082,6 +5955,7 @@ as $$
       ('claim_group', 'function', '{worker}', '0001', 'worker'),
       ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
@@ -10364,6 +10238,7 @@ begin
     '_policy(queue,text,interval,text,text)',
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
+    '_poll_queues(text[],boolean)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -10787,6 +10662,7 @@ begin
     'pause_queue_until(text,timestamp with time zone,interval)',
     'pause_schedule(text)',
     'poll_queues(text[])',
+    'poll_queues_expecting_commits(text[])',
     'pop(text,integer)',
     'promote(bigint)',
     'publish(text,jsonb,integer,interval,timestamp with time '
@@ -10950,6 +10826,87 @@ end
 $$;
 
 comment on function _own_objects() is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
+
+create or replace function _poll_queues(queues text[], expects_commits boolean)
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  expiring constant bigint[] := array(
+    select distinct unnest(array[e.id,
+      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
+    from (
+      select _queue_of(j.lane_id) from job j
+      where j.expires_at <= clock order by j.expires_at desc limit 100
+    ) e (id));
+  has_producer_of_all constant boolean :=
+    case when expects_commits then not _lock_is_free(_lane_lock_key(_all_lanes())) end;
+begin
+  perform _check_queue_list(queues);
+  return query
+  select u.ordinal, q.name::text collate "default",
+    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
+  from unnest(queues) with ordinality u (pattern, ordinal)
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
+  cross join lateral (
+    select least(
+      (select min(least(oldest.run_at, case
+           when not expects_commits then null
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
+       from lane l
+       left join _watermark(l.id) m on m.head <= clock
+       left join lateral (
+         select j.run_at
+         from job j
+         where j.lane_id = l.id
+           and j.lane_id > 0
+           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+         order by j.run_at, j.id
+         limit 1
+       ) oldest on true
+       where l.id between _first_lane(q.id) and _last_lane(q.id)),
+      (select s.due_at from schedule s
+       where s.queue = q.name and s.due_at < 'infinity'
+         and (not q.paused or _pause_end(q.id) < 'infinity')
+       order by s.due_at limit 1),
+      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
+       where d.queue_id = q.id and not d.blocks
+         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+       order by d.dead_at limit 1),
+      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
+       where p.queue_id = q.id
+       order by p.purge_at limit 1),
+      (select k.sweep_at from dedup k
+       where k.queue_id = q.id and k.sweep_at is not null
+       order by k.sweep_at limit 1),
+      (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (expiring) then clock end) as at
+    offset 0
+  ) due;
+end
+$$;
+
+comment on function _poll_queues(text[],boolean) is 'Private: finds the queues that match names or patterns, and when each next needs a claim.';
 
 create or replace function _prepare_first_registration()
 returns text
@@ -11429,6 +11386,35 @@ Example:
   -- 1 | 1
 $comment$;
 
+create or replace function poll_queues_expecting_commits(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _poll_queues(queues, expects_commits => true);
+end
+$$;
+
+comment on function poll_queues_expecting_commits(text[]) is $comment$
+Returns the rows of `poll_queues`, with a shorter wait for queues that have an open producer.
+
+While another transaction that has enqueued to a queue is open, the queue's `due_in` is at most 0.5
+seconds, unless the queue is paused. The commit of that transaction may send no notification, so
+poll again after that time. The option `expect_commits` of `settle_and_claim` has the same effect.
+
+Arguments:
+  queues: Queue names, and patterns in which `*` stands for any characters.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues_expecting_commits(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
+$comment$;
+
 create or replace function save_retry_state(
   job_id bigint,
   token bigint,
@@ -11646,6 +11632,34 @@ Errors: 22023; 25001 above READ COMMITTED.
 Example:
   create role reporting;
   select pgq_sql.grant_access('reporting', 'observer');
+$comment$;
+
+comment on function claim_delay_ms(text,integer) is $comment$
+Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
+
+The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+special cases:
+
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
+
+Arguments:
+  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
+    result is the shortest delay of the matching queues.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('reports');
+  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
+  -- 5000
 $comment$;
 
 comment on function wait_begin(text) is $comment$

@@ -1,6 +1,6 @@
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  for a pattern, as poll_queues.
+-- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -20,9 +20,7 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          -- poll_queues also returns these values for a running job and for an open producer.
-          when polled.due_in in ('0', _commit_check_interval())
-            then claim_delay_ms(polled.queue, max_ms)
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;

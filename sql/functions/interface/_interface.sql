@@ -38,6 +38,7 @@ as $$
       ('claim_group', 'function', '{worker}', '0001', 'worker'),
       ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),

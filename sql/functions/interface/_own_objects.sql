@@ -652,6 +652,7 @@ begin
     '_policy(queue,text,interval,text,text)',
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
+    '_poll_queues(text[],boolean)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -1075,6 +1076,7 @@ begin
     'pause_queue_until(text,timestamp with time zone,interval)',
     'pause_schedule(text)',
     'poll_queues(text[])',
+    'poll_queues_expecting_commits(text[])',
     'pop(text,integer)',
     'promote(bigint)',
     'publish(text,jsonb,integer,interval,timestamp with time '

@@ -239,6 +239,7 @@ def call_every_method(call, role, forever):
     record("purge_queue", "q")
     record("enqueue_many", "q", [PAYLOAD, 2])
     record("poll_queues", ["q*"])
+    record("poll_queues_expecting_commits", ["q*"])
     _, (job,) = record("settle_and_claim", ["q"], "me", limits=[1], by_group=[False])
     settled = {"job_ids": [job.job_id], "tokens": [job.token], "actions": ["dead_letter"]}
     settled["error_details"] = [PAYLOAD]

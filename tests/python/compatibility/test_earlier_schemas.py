@@ -303,6 +303,7 @@ FEATURES = {
         "announce_stop": lambda c: c.announce_stop(*([one] for one in lease(c))),
         "save_retry_state": lambda c: c.save_retry_state(*lease(c), 1),
         "get_retry_state": lambda c: c.get_retry_state(DEAD),
+        "poll_queues_expecting_commits": lambda c: c.poll_queues_expecting_commits(["mails"]),
     },
 }
 

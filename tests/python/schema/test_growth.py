@@ -121,6 +121,7 @@ CALLS = {
         "settle_and_claim('{{q}}', 'w', 5, max_bytes => 1000)",
     ],
     "poll_queues": "poll_queues('{{q,idle}}')",
+    "poll_queues_expecting_commits": "poll_queues_expecting_commits('{{q,idle}}')",
     "next_run_at": ["next_run_at('q')", "next_run_at('idle')"],
     "claim_delay_ms": ["claim_delay_ms('q')", "claim_delay_ms('idle')"],
     "wait_begin": "wait_begin('idle')",

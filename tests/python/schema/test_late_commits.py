@@ -63,6 +63,12 @@ class Queue:
         assert outcome == "idle"
         return due_in and due_in.total_seconds()
 
+    def polls(self):
+        """Return the seconds that poll_queues and its variant for open producers name."""
+        ask = """select extract(epoch from plain.due_in), extract(epoch from expecting.due_in)
+            from poll_queues('{q}') plain, poll_queues_expecting_commits('{q}') expecting"""
+        return self.consumer.execute(ask).fetchone()
+
     def wait_for_job(self):
         """Claim and sleep as `next_claim` says, and return the seconds until a job came."""
         start = self._seconds
@@ -99,12 +105,12 @@ def test_the_answers_while_a_producer_is_open(queue, call, end):
 
     assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
     assert queue.next_claim() == 0.5
-    assert scalar(conn, "select due_in from poll_queues('{q}')") == timedelta(seconds=0.5)
+    assert queue.polls() == (None, 0.5)
 
     producer.execute(end)
     conn.execute("select ack(job_id, token) from claim('q', 'w')")
     assert queue.next_claim() is None
-    assert scalar(conn, "select due_in from poll_queues('{q}')") is None
+    assert queue.polls() == (None, None)
 
 
 @pytest.mark.parametrize(
@@ -134,6 +140,7 @@ def test_a_delayed_job_beside_an_open_producer(queue):
     queue.consumer.execute("select enqueue('q', delay => '30 s')")
     queue.open_producer()
     assert (queue.delay(), queue.delay("q*"), queue.next_claim()) == (30_000, 30_000, 0.5)
+    assert queue.polls() == (30, 0.5)
     queue.sleep(29.75)
     assert (queue.delay(), queue.delay("q*"), queue.next_claim()) == (250, 250, 0.25)
 
@@ -154,7 +161,13 @@ def test_the_producer_of_another_queue_changes_nothing(queue):
     queue.consumer.execute("select create_queue('other')")
     queue.open_producer("enqueue('other')")
     assert queue.next_claim() is None
-    assert scalar(queue.consumer, "select due_in from poll_queues('{q}')") is None
+    assert queue.polls() == (None, None)
+
+
+def test_the_open_producer_of_a_paused_queue_changes_no_poll(queue):
+    queue.consumer.execute("select pause_queue('q')")
+    queue.open_producer()
+    assert queue.polls() == (None, None)
 
 
 def test_a_pause_and_a_limit_still_apply(queue):

@@ -1,6 +1,7 @@
 """A free worker starts a ready job without waiting for `poll_interval`."""
 
 import logging
+import threading
 from datetime import timedelta
 
 import pytest
@@ -45,6 +46,11 @@ def wait_for_polls(worker, count):
         wait_until(lambda: policy.answered_at > last, WAIT_TIMEOUT)  # noqa: B023
 
 
+def has_found_the_queue_idle(worker):
+    poller = worker._dispatcher and worker._dispatcher._pollers.get("q")
+    return poller and poller.policy.answer.outcome == "idle"
+
+
 @pytest.mark.usefixtures("no_polling")
 @pytest.mark.parametrize("queues", [["q"], ["q", "other"], ["q*"]])
 def test_a_job_whose_commit_sends_no_notification(client, conn, connect, queues):
@@ -54,6 +60,49 @@ def test_a_job_whose_commit_sends_no_notification(client, conn, connect, queues)
     worker = Worker(client, dict.fromkeys(queues, record), poll_interval=FOREVER)
     with running(worker):
         wait_until_watched(conn)
+        wait_for_polls(worker, 2)
+        producer.commit()
+        record.wait(1)
+
+
+@pytest.mark.usefixtures("no_polling")
+@pytest.mark.parametrize("queues", [["q"], ["q", "other"], ["q*"]])
+def test_a_job_that_is_enqueued_between_a_claim_and_the_start_of_listening(
+    client, conn, connect, monkeypatch, queues
+):
+    may_listen, wait_begin = threading.Event(), type(client).wait_begin
+
+    def delayed_wait_begin(*arguments, **options):
+        may_listen.wait(WAIT_TIMEOUT)
+        return wait_begin(*arguments, **options)
+
+    monkeypatch.setattr(type(client), "wait_begin", delayed_wait_begin)
+    client.create_queue("other")
+    record, producer = Record(), connect(autocommit=False)
+    worker = Worker(client, dict.fromkeys(queues, record), poll_interval=FOREVER)
+    with running(worker):
+        wait_until(lambda: has_found_the_queue_idle(worker), WAIT_TIMEOUT)
+        client.enqueue("q", conn=producer)
+        may_listen.set()
+        wait_until_watched(conn)
+        wait_for_polls(worker, 2)
+        producer.commit()
+        record.wait(1)
+
+
+@pytest.mark.usefixtures("no_polling")
+def test_a_check_of_empty_queues_notices_a_producer_that_will_not_notify(client, conn, connect):
+    client.create_queue("other")
+    client.alter_queue("q", notify=False)
+    record, producer = Record(), connect(autocommit=False)
+    worker = Worker(client, dict.fromkeys(["q", "other"], record), poll_interval=FOREVER)
+    with running(worker):
+        wait_until_watched(conn)
+        policy = worker._dispatcher._pollers["q"].policy
+        wait_until(lambda: policy.is_listening and not policy.reasons, WAIT_TIMEOUT)
+        client.enqueue("q", conn=producer)
+        worker._dispatcher._poll_all()
+        worker._dispatcher._bell.ring()
         wait_for_polls(worker, 2)
         producer.commit()
         record.wait(1)

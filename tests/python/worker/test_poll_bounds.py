@@ -74,6 +74,27 @@ def test_delayed_jobs_of_an_earlier_schema_hardly_hold_up_a_ready_one():
     assert simulation.longest_wait <= 0.05 + ROUND_TRIPS
 
 
+@pytest.mark.parametrize("workers", [1, 3])
+@pytest.mark.parametrize("queues", ["a", "abc"])
+@pytest.mark.parametrize("is_during_backlog", [False, True])
+def test_a_commit_without_a_notification_is_found_in_half_a_second(
+    workers, queues, is_during_backlog
+):
+    for _ in range(10):
+        simulation = Simulation(workers=workers, queues=queues)
+        for _ in range(200 if is_during_backlog else 0):
+            simulation.enqueue("a", duration=0.01)
+        simulation.run(0.1 if is_during_backlog else simulation.round_trip / 2)
+        assert not simulation.is_watched("a")
+
+        simulation.enqueue_in_transaction("a", open_for=random.uniform(2, 30))
+        simulation.run(1.9)
+        simulation.longest_wait = 0
+
+        assert simulation.run(40)["jobs"] == 1
+        assert simulation.longest_wait <= 0.5 + ROUND_TRIPS
+
+
 def test_a_full_worker_hands_over_to_deferring_ones():
     simulation = Simulation(workers=3, slots=3)
     offer(simulation, 5, 10, duration=0)
@@ -102,6 +123,18 @@ def test_empty_queues_share_their_statements():
     simulation.run(30)
 
     assert simulation.run(60)["statements"] <= 3 * 60 / 3.75
+
+
+def test_queues_with_an_open_producer_share_their_statements():
+    queues = [f"q{n}" for n in range(30)]
+    simulation = Simulation(slots=1, queues=queues)
+    for queue in queues:
+        simulation.enqueue_in_transaction(queue, open_for=100)
+    simulation.run(10)
+
+    counts = simulation.run(10)
+    assert counts["claims"] == 0
+    assert counts["statements"] <= 3 * 10 / 0.5
 
 
 def test_notifications_of_a_blocked_queue_cause_about_one_claim_per_second():

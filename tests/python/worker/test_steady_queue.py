@@ -127,6 +127,20 @@ def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog, release
     assert messages(caplog.records, logging.ERROR) == []
 
 
+def test_a_downgrade_does_not_interrupt_the_checks_of_empty_queues(client, conn, caplog):
+    migrate(conn, "0007")
+    record, poll_interval = Record(), timedelta(seconds=0.05)
+    worker = Worker(client, {"t*": record}, poll_interval=poll_interval, report_interval=None)
+    with running(worker):
+        wait_until(lambda: worker.health().ready, WAIT_TIMEOUT)
+        migrate(conn, "0006")
+        # Only a check can find this queue.
+        client.create_queue("t1")
+        client.enqueue("t1")
+        record.wait(1)
+    assert messages(caplog.records, logging.ERROR) == []
+
+
 @pytest.mark.usefixtures("no_polling", "low_load")
 def test_two_statements_for_each_job(client, conn, monkeypatch):
     statements, run = [], OwnSession._run

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(30);
+select plan(32);
 select create_queue('q', keep_done => '1 day', keep_dead => '1 hour', max_payload => 100),
   create_queue('t.a'), create_queue('t.b'), create_queue('t_c'), create_queue('big');
 
@@ -94,6 +94,10 @@ select create_queue('letters'), alter_queue('idle', dead_letter_queue => 'letter
 select is(pg_temp.due('letters'), '0', 'which also makes its dead-letter queue due');
 select schedule('tick', 'q', every => '10 s');
 select cmp_ok(pg_temp.due('q'), '<=', interval '10 s', 'a schedule makes its queue due');
+select results_eq(
+  $$ select * from poll_queues_expecting_commits('{*}') $$, $$ select * from poll_queues('{*}') $$,
+  'the own transaction does not count as an open producer');
+select throws_ok($$ select poll_queues_expecting_commits('{q,null}') $$, '22023');
 
 select * from finish();
 rollback;

@@ -16,6 +16,8 @@ from pgq_sql.worker._earlier_schemas._next_claim import DUE_SOON, limit_deferral
 from pgq_sql.worker._runtime._timings import Timings
 
 ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))
+COMMIT_CHECK = 0.5
+"""The longest wait that the server names while a producer is open."""
 
 
 class Simulation:
@@ -30,6 +32,7 @@ class Simulation:
         self.longest_wait = 0.0
         """The longest time for which a job was ready while one worker had a free slot."""
         self._jobs = defaultdict(list)
+        self._open_producers = Counter()
         self._actions, self._order = [], count()
         self.workers = [SimulatedWorker(self, queues, slots) for _ in range(workers)]
 
@@ -56,8 +59,22 @@ class Simulation:
         if delay < DUE_SOON:
             self.notify(queue, NOTIFIED_OF_LATER if delay and self.has_later_payload else NOTIFIED)
 
+    def enqueue_in_transaction(self, queue, open_for):
+        """Enqueue a job whose commit notifies only if a worker listens now."""
+        self._open_producers[queue] += 1
+        self.after(open_for, self._commit, queue, self.is_watched(queue))
+
+    def _commit(self, queue, notifies):
+        self._open_producers[queue] -= 1
+        heapq.heappush(self._jobs[queue], (self.now, 0.005))
+        if notifies:
+            self.notify(queue, NOTIFIED)
+
+    def is_watched(self, queue):
+        return any(one.policy(queue).is_listening for one in self.workers)
+
     def notify(self, queue, reason):
-        if any(one.policy(queue).is_listening for one in self.workers):
+        if self.is_watched(queue):
             self.counts["notifications"] += 1
             for worker in self.receivers():
                 worker.queues.notify(self.now, [queue], reason)
@@ -74,6 +91,8 @@ class Simulation:
             taken.append(duration)
         self.counts["jobs"] += len(taken)
         due_in = max(jobs[0][0] - self.now, 0) if jobs else None
+        if self._open_producers[request.queue] and (due_in is None or due_in > COMMIT_CHECK):
+            due_in = COMMIT_CHECK
         if not request.n:
             return Poll(request, due_in=due_in, found=[request.queue])
         if request.has_backlog:

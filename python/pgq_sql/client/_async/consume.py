@@ -107,6 +107,13 @@ class Consuming(BaseClient):
         """Return the queues that match these names or patterns, and when each needs a claim."""
         return [QueuePoll(*row) for row in await self._rows(conn, "poll_queues", queues=queues)]
 
+    async def poll_queues_expecting_commits(
+        self, queues: Sequence[str], *, conn: AsyncJoinable | None = None
+    ) -> list[QueuePoll]:
+        """Like `poll_queues`, but a queue with an open producer is due within 0.5 seconds."""
+        rows = await self._rows(conn, "poll_queues_expecting_commits", queues=queues)
+        return [QueuePoll(*row) for row in rows]
+
     async def ack(
         self, job_id: int, token: int, result: object = None, *, conn: AsyncJoinable | None = None
     ) -> Acked:

@@ -107,6 +107,13 @@ class Consuming(BaseClient):
         """Return the queues that match these names or patterns, and when each needs a claim."""
         return [QueuePoll(*row) for row in self._rows(conn, "poll_queues", queues=queues)]
 
+    def poll_queues_expecting_commits(
+        self, queues: Sequence[str], *, conn: Joinable | None = None
+    ) -> list[QueuePoll]:
+        """Like `poll_queues`, but a queue with an open producer is due within 0.5 seconds."""
+        rows = self._rows(conn, "poll_queues_expecting_commits", queues=queues)
+        return [QueuePoll(*row) for row in rows]
+
     def ack(
         self, job_id: int, token: int, result: object = None, *, conn: Joinable | None = None
     ) -> Acked:

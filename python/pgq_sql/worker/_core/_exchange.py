@@ -11,7 +11,7 @@ import psycopg
 
 from ..._db._charsets import UNMAPPED, can_store
 from ..._db._sessions import REFUSALS
-from ...errors import UnknownOption
+from ...errors import UnknownOption, VersionMismatch
 from .._job._held_job import HeldJob
 from .._job._results import log_dropped_result
 from .._job._settlements import Settlement
@@ -106,7 +106,19 @@ class Exchange:
             if asking := [one for one in unanswered if one.request.with_due_time]:
                 self._fallbacks.ask_next_claim(session, asking, self._features)
             if checks := [poll for poll in reply.polls if not poll.request.n]:
-                _poll_queues(session, checks)
+                self._check_queues(session, checks)
+
+    def _check_queues(self, session: Session, polls: Sequence[Poll]) -> None:
+        """Ask when each queue needs a claim, allowing for open producers if the schema can."""
+        if Feature.POLLS_EXPECTING_COMMITS in self._features:
+            try:
+                _poll_queues(session, "poll_queues_expecting_commits", polls)
+                return
+            except (VersionMismatch, psycopg.errors.UndefinedFunction):
+                # A downgrade may have removed the function.
+                if Feature.POLLS_EXPECTING_COMMITS in self._features.refresh(session):
+                    raise
+        _poll_queues(session, "poll_queues", polls)
 
     def _cause(self, error: Exception, unsettled: Sequence[Settlement]) -> Cause:
         """Classify an error, and mark the settlements that may have been committed despite it."""
@@ -153,9 +165,9 @@ class Exchange:
             one.pause = None
 
 
-def _poll_queues(session: Session, polls: Sequence[Poll]) -> None:
+def _poll_queues(session: Session, function: str, polls: Sequence[Poll]) -> None:
     queues = [poll.request.queue for poll in polls]
-    for ordinal, queue, due_in in session.call("poll_queues", queues=queues):
+    for ordinal, queue, due_in in session.call(function, queues=queues):
         poll = polls[ordinal - 1]
         poll.found.append(queue)
         poll.due_in = None if due_in is None else due_in.total_seconds()

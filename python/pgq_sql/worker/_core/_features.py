@@ -30,6 +30,7 @@ class Feature(Enum):
     COMBINED_CALL = ("settle_and_claim", "poll_queues")
     NEXT_CLAIM = ("settle_and_claim", "poll_queues", "next_claim")
     EXPECT_COMMITS = ("settle_and_claim", "poll_queues", "expect_commits")
+    POLLS_EXPECTING_COMMITS = ("poll_queues_expecting_commits",)
     DEFERRED_MAINTENANCE = ("settle_and_claim", "poll_queues", "defer_maintenance")
     LATER_PAYLOAD = ("later",)
     CLAIM_DELAY = ("claim_delay_ms",)
