@@ -38,7 +38,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     request = _request(task, job, saved)
     job_run = JobRun(
         report=partial(_report, saved),
-        has_timed_out=partial(_has_timed_out, task, job),
+        has_timed_out=partial(_has_timed_out, job),
         shares_process=context_of(job).shares_process,
     )
     encoded: object = None
@@ -110,9 +110,9 @@ def _report(saved: Saved, state: str, meta: object) -> None:
     saved.note("report", _stored.encode_report(state, meta))
 
 
-def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
-    """A task with `time_limit` has one attempt, so any loss of its lease ends the job."""
-    return bool(job.lost) and (bool(task.time_limit) or job._claim.is_overdue(time.monotonic()))
+def _has_timed_out(job: RunningJob) -> bool:
+    """Return whether the run has exceeded the task's `time_limit` or the job's `max_run_time`."""
+    return job._state.timed_out or (bool(job.lost) and job._claim.is_overdue(time.monotonic()))
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:

@@ -209,16 +209,17 @@ class EagerResult(AsyncResult):
 
     def __init__(self, task_id: str, value: object, state: str) -> None:
         super().__init__(task_id)
-        self._outcome = _ended(value, state)
+        self._outcome = state, value  # stored pickles have this form
 
     def _job_id(self) -> None:
         return None
 
     def _read(self) -> _Status:
-        return self._outcome
+        state, value = self._outcome
+        return _ended(value, state)
 
     def _wait(self, timeout: float | None) -> _Status:  # noqa: ARG002
-        return self._outcome
+        return self._read()
 
 
 def _ended(value: object, state: str) -> _Status:

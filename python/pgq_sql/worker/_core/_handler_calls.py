@@ -345,7 +345,7 @@ class HandlerCalls:
             for call in [call for call in self._calls if call.deadline <= now]:
                 self._set_deadline(call, self._timings.cancel_grace)
                 if call.state is UNSETTLED:
-                    self._interrupt(call, [from_timeout(call.consumer, job) for job in call.jobs])
+                    self._time_out(call)
                 else:
                     self._abandon(call)
             for call in [call for call in self._calls if call.report_at <= now]:
@@ -354,6 +354,11 @@ class HandlerCalls:
             return min(times, default=math.inf)
 
     # The callers of the remaining methods hold the lock.
+
+    def _time_out(self, call: HandlerCall) -> None:
+        for job in call.jobs:
+            job._state.timed_out = True
+        self._interrupt(call, [from_timeout(call.consumer, job) for job in call.jobs])
 
     def _interrupt(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
         self._settle(call, settlements)

@@ -146,6 +146,8 @@ class HandlerState:
     counted_parents: set[int] = field(default_factory=set)
     """The jobs for which `child_counts` has shown no unfinished child."""
     restarted_attempts: bool = False
+    timed_out: bool = False
+    """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
     ended: bool = False
     """Whether the handler has ended, although tasks or threads that it started may still run."""
     steps: RunSteps | None = None
