@@ -106,6 +106,8 @@ def test_a_missing_retry_for_is_reported_if_the_role_can_read_the_settings(
     with Client(f"{info.dsn} password='{info.password}'") as limited:
         assert impatient_task(limited)[0].worker().run(until_idle=True).dead == 1
     assert lacking(caplog) == reported
+    # Otherwise, the worker reports the early end with both of its possible causes.
+    assert caplog.text.count("all its attempts within its task's retry_for") == (not reported)
 
 
 def test_a_role_that_cannot_read_options_compares_the_attempts(client, as_role, caplog):

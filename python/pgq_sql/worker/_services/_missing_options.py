@@ -18,17 +18,18 @@ _STORED = """\
 select id, options is not null, coalesce(options ?| array['on_failure', 'follow_up'], false)
 from pg_catalog.unnest(%(ids)s::bigint[]) id, {schema}.get_job_options(id) options"""
 _QUEUE_ATTEMPTS = "select queue, max_attempts from {schema}.queues"
-# Returns the jobs that have their queue's retry settings, with the seconds that those can last.
+# Returns whether each job has its queue's retry settings, and the seconds that those can last.
 _QUEUE_WINDOWS = """\
-select j.job_id, (select pg_catalog.date_part('epoch', longest) from {schema}.retry_window(q.queue))
+select j.job_id,
+  j.max_attempts = q.max_attempts
+    and j.retry_backoff = q.retry_backoff
+    and j.retry_factor = q.retry_factor
+    and j.retry_delay = q.retry_delay
+    and j.retry_max_delay = q.retry_max_delay
+    and j.retry_jitter = q.retry_jitter,
+  (select pg_catalog.date_part('epoch', longest) from {schema}.retry_window(q.queue))
 from pg_catalog.unnest(%(ids)s::bigint[]) id, {schema}.get_job(id) j, {schema}.queues q
-where q.queue = j.queue
-  and j.max_attempts = q.max_attempts
-  and j.retry_backoff = q.retry_backoff
-  and j.retry_factor = q.retry_factor
-  and j.retry_delay = q.retry_delay
-  and j.retry_max_delay = q.retry_max_delay
-  and j.retry_jitter = q.retry_jitter"""
+where q.queue = j.queue"""
 
 
 class MissingOptions:
@@ -42,14 +43,15 @@ class MissingOptions:
         """Compare these jobs, each of which has the outcome retried or dead."""
         failures = [one for one in failures if one[0]._state.task in self._unreported]
         has_hook = self._read_hooks(failures)
-        without_retry_for = self._read_without_retry_for([job for job, _ in failures])
+        ended_early = self._ended_early([job for job, _ in failures])
+        lacks_retry_for = self._read_lack_of_retry_for(ended_early)
         for job, _ in failures:
             if (task := self._unreported.get(job._state.task)) is None:
                 continue
             lacking, unknown = [], list(task.others)
             if self._attempts_differ(job):
                 lacking.append(f"max_attempts={task.max_attempts} (it has {job.max_attempts})")
-            if job.job_id in without_retry_for:
+            if lacks_retry_for.get(job.job_id):
                 unknown.remove("retry_for")
                 lacking.append("retry_for")
             if task.has_on_failure and not has_hook.get(job.job_id):
@@ -64,24 +66,39 @@ class MissingOptions:
                     " and ".join(lacking),
                     f", and may lack {', '.join(unknown)}" if unknown else "",
                 )
+            elif (
+                job.job_id in ended_early
+                and job.job_id not in lacks_retry_for  # its settings cannot be read
+                and self._may_inherit_attempts(job)
+            ):
+                del self._unreported[job._state.task]
+                log_job(
+                    logging.WARNING,
+                    job,
+                    "the job has used all its attempts within its task's retry_for. Either its"
+                    " producer did not pass that option, or the task chose shorter delays",
+                )
 
     def _attempts_differ(self, job: HeldJob) -> bool:
         declared = self._unreported[job._state.task].max_attempts
         return declared not in (None, job.max_attempts) and self._may_inherit_attempts(job)
 
-    def _read_without_retry_for(self, jobs: Sequence[HeldJob]) -> set[int]:
-        """Return the ids of the jobs that ended early, and are known to lack `retry_for`."""
-        # An early end proves nothing, because a handler can choose shorter delays with Retry.
-        declared = {
+    def _ended_early(self, jobs: Sequence[HeldJob]) -> dict[int, float]:
+        """Return the seconds of `retry_for` for each job that used its attempts in less time."""
+        return {
             job.job_id: retry_for.total_seconds()
             for job in jobs
             if (retry_for := self._unreported[job._state.task].retry_for) is not None
             and job.attempt >= job.max_attempts
             and datetime.now(UTC) - job.enqueued_at < retry_for
         }
+
+    def _read_lack_of_retry_for(self, declared: Mapping[int, float]) -> dict[int, bool]:
+        """Return by id whether a job lacks `retry_for`. Omit the jobs for which that is unknown."""
+        # An early end proves nothing, because a handler can choose shorter delays with Retry.
         rows = self._select(_QUEUE_WINDOWS, ids=list(declared)) if declared else []
         # A job with the option also has its queue's settings if the queue has the same option.
-        return {job_id for job_id, seconds in rows if seconds < declared[job_id]}
+        return {one: inherits and seconds < declared[one] for one, inherits, seconds in rows}
 
     def _may_inherit_attempts(self, job: HeldJob) -> bool:
         """Return False if `max_attempts` is not the queue's, so that the producer has chosen it."""
