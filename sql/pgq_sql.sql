@@ -24,7 +24,6 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
-  created constant text := 'pgq_install.created_' || md5(target);
   has_objects boolean;
 begin
   if target = '' then
@@ -60,7 +59,6 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
-      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -125,8 +123,6 @@ begin
   perform set_config('pgq_install.committed', current_setting(committed), true);
 
   perform set_config('pgq_install.had_objects', has_objects::text, true);
-  perform set_config('pgq_install.schema_is_given',
-    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
   -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
   perform set_config('pgq_install.target', '', true);
@@ -354,10 +350,10 @@ set local pgq_install.added_functions = '{
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
-"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
-"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
-"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_other_privileges(oid)",
+"_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
+"_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
@@ -377,7 +373,7 @@ set local pgq_install.added_functions = '{
 "_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
 "_interface()",
 "_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
-"_is_ascending(bigint[])", "_is_dead_letter(jsonb)",
+"_is_ascending(bigint[])", "_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
@@ -540,9 +536,9 @@ set local pgq_install.added_functions = '{
 "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
-"_side_rows_are_swept(timestamp with time zone)", "_side_rows_flag(jsonb)", "_skip_stored_jobs()",
-"_skipping_schedules(timestamp with time zone)", "_slice_size()",
-"_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
+"_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
+"_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
+"_slice_size()", "_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
 "_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
 "_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
@@ -856,7 +852,8 @@ declare
 begin
   if current_setting('pgq_install.had_objects')::boolean then
     warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
-      'you can: a later release may need a name that your application uses', current_schema());
+      'you can: a later release may need a name that your application uses. Otherwise, the '
+      'schema''s comment should begin with "Shared with pgq_sql"', current_schema());
   end if;
   warnings := warnings || array(
     select format('schema %1$I was renamed from %2$I, and its functions now use the new '
@@ -4335,7 +4332,6 @@ begin
     '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
     'time zone)',
     '_handle_failover()',
-    '_has_application()',
     '_has_begun(bigint)',
     '_has_done_day(timestamp with time zone)',
     '_has_given_retry_limit(bigint)',
@@ -4402,6 +4398,7 @@ begin
     '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
     '_is_ascending(bigint[])',
     '_is_dead_letter(jsonb)',
+    '_is_declared_shared()',
     '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
     'zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
@@ -4806,6 +4803,7 @@ begin
     'interval[])',
     '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
     '_settled(bigint,timestamp with time zone)',
+    '_sharing_declaration()',
     '_side_rows_are_swept(timestamp with time zone)',
     '_side_rows_flag(jsonb)',
     '_skip_stored_jobs()',
@@ -39965,26 +39963,19 @@ $$;
 
 comment on function _follow_up_findings is 'Private: returns the findings of doctor about on_failure.';
 
--- _has_application: returns whether an application is known to share the schema, because it has a
--- table or view there, or a function that table routine records.
+-- _sharing_declaration: returns the words that begin the comment of a shared schema.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _has_application()
-returns boolean
+-- Notes:  first_installation.sql and remove.sql repeat the words, because they run while this
+--         function does not exist.
+create or replace function _sharing_declaration()
+returns text
 language sql
-stable
-set search_path from current
-set jit = off
-as $$
-  select exists (select from _schema_relations() r where not r.is_own)
-    or exists (
-      select replace(r.signature, '"', '') from routine r
-      except
-      select o.name from _own_objects() o)
-$$;
+immutable
+return 'Shared with pgq_sql';
 
-comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
+comment on function _sharing_declaration is 'Private: returns the words that begin the comment of a shared schema.';
 
 -- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
 -- state. Running, scheduled and suspended jobs do not count.
@@ -40513,144 +40504,6 @@ end
 $$;
 
 comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
-
--- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
---         must grant functions again, it does so in the transaction that revokes them, so that no
---         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
---         _installation_findings reports the public functions that are open to PUBLIC.
-create or replace function _privilege_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language sql
-stable
-set search_path from current
-set quote_all_identifiers = off
-set enable_seqscan = on
-set jit = off
-as $$
-  with functions as materialized (select * from _schema_functions()),
-  installation as materialized (
-    select n.nspowner,
-      exists (select from functions f where not f.is_own)
-        or exists (select from _schema_relations() r where not r.is_own) as is_shared
-    from pg_namespace n
-    where n.nspname = current_schema()
-  ),
-  found as materialized (
-    select x.*
-    from _excess_privileges() x, installation n
-    -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
-    where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
-      -- An application needs its default privileges. A migration revokes what they give the queue.
-      and not (n.is_shared and x.kind = 'default')
-  ),
-  excess as materialized (
-    select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
-    from found x
-    where x.grantee <> 0 or x.kind <> 'function' or not exists (
-      select from found f
-      where f.grantee = 0
-        and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
-  ),
-  routines as materialized (
-    select f.object,
-      case when to_regproc(quote_ident(f.name)) = f.id
-        then format('%I.%I', current_schema(), f.name)
-        else (pg_identify_object('pg_proc'::regclass, f.id, 0)).identity
-      end as name
-    from functions f
-    where f.is_own
-  ),
-  callers as materialized (
-    select x.grantee, x.role, count(*) > 10 as revoke_all,
-      string_agg(r.name, ', ' order by r.name) as names,
-      string_agg(r.name, ', ' order by r.name) filter (where x.held) as held_names
-    from excess x
-    join routines r on r.object = x.object
-    group by x.grantee, x.role
-  ),
-  kept as (
-    select k.grantee, string_agg(r.name, ', ' order by r.name) as names
-    from (
-      select g.grantee, g.object from _granted_privileges() g
-      except
-      select x.grantee, x.object from excess x where not x.held
-    ) k
-    join routines r on r.object = k.object
-    group by k.grantee
-  ),
-  statements (grantee, step, statement) as (
-    select x.grantee, 1,
-      format('revoke %s on %s %I from %s cascade;',
-        lower(string_agg(distinct x.privilege, ', ' order by x.privilege)),
-        o.objects, current_schema(), x.role)
-    from excess x
-    join (
-      values ('schema', 'schema'), ('sequence', 'all sequences in schema'),
-        ('table', 'all tables in schema'), ('column', 'all tables in schema')
-    ) o (kind, objects) on o.kind = x.kind
-    group by x.grantee, x.role, o.objects
-    union all
-    select x.grantee, 2,
-      format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
-        (select pg_get_userbyid(n.nspowner) from installation n),
-        current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
-        x.role)
-    from excess x
-    where x.kind = 'default'
-    group by x.grantee, x.role, x.object
-    union all
-    select c.grantee, 3,
-      format(case when s.regranted is null then 'revoke execute on %1$s from %2$s cascade;'
-          else 'begin; revoke execute on %1$s from %2$s cascade; '
-            'grant execute on routine %3$s to %2$s; commit;'
-        end, s.revoked, c.role, s.regranted)
-    from callers c
-    left join kept k on k.grantee = c.grantee
-    cross join lateral (
-      select format('all routines in schema %I', current_schema()), k.names where c.revoke_all
-      union all
-      select 'routine ' || c.names, c.held_names where not c.revoke_all
-    ) s (revoked, regranted)
-  ),
-  counts as (
-    select x.grantee, x.kind, count(distinct x.object) as objects
-    from excess x
-    group by x.grantee, x.kind
-  )
-  select 'warning', 'excess privileges',
-    case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
-    'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || case
-      -- A statement on all objects of a shared schema would include those of the application.
-      when (select n.is_shared from installation n) then concat(
-        (select format('revoke grant option for execute on routine %s from %s cascade; ',
-            c.held_names, c.role)
-          from callers c where c.grantee = d.grantee and c.held_names is not null),
-        format('select %I.repair();', current_schema()))
-      else h.hint
-    end
-  from (
-    select c.grantee, string_agg(
-        case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
-          else format('%s %s%s', c.objects, c.kind, case when c.objects > 1 then 's' end)
-        end, ', ' order by c.kind) as objects
-    from counts c
-    group by c.grantee
-  ) d
-  join (
-    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
-    from statements s
-    group by s.grantee
-  ) h on h.grantee = d.grantee
-  order by 3
-  limit 100
-$$;
-
-comment on function _privilege_findings is 'Private: returns a finding of doctor for each role that has excess privileges.';
 
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
 --
@@ -41609,64 +41462,22 @@ Example:
   -- 00:00:00
 $comment$;
 
--- _function_findings: returns doctor's findings about functions that were changed, added,
--- dropped or overloaded.
+-- _is_declared_shared: returns whether the schema's comment says that an application shares it.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The database has no copy of the released definitions, so the hint names the source file.
---         A function that is created again is open to PUBLIC until repair has run.
-create or replace function _function_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
+create or replace function _is_declared_shared()
+returns boolean
 language sql
 stable
 set search_path from current
-set jit = off
 as $$
-  with differences as materialized (
-    select coalesce(i.signature, r.signature) as signature, i.hash, r.hash as recorded_hash
-    from _function_hashes() i
-    full join routine r on r.signature = i.signature
-    where i.hash is distinct from r.hash and exists (select from routine)
-  ), overloads as materialized (
-    -- _check_caller looks up a public function by its name alone.
-    select substr(f.object, length('function ') + 1) as signature, f.name
-    from _schema_functions() f
-    where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
-  )
-  select 'error', 'function changed', r.signature,
-    case when r.recorded_hash is null then 'new since the release was installed'
-      when r.hash is null then 'missing' else 'not as the release installed it' end,
-    case when r.recorded_hash is null
-      then format('Find out who added the function. If it belongs to your application, record it '
-        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
-        current_schema(), r.signature, r.hash)
-      when r.signature ~ '_(committed|edited)[(][)]$'
-      then format('Find out why this trigger function changed. As the owner of the schema, set '
-        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
-        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
-      else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
-        'last release that had this file), and run: '
-        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
-        'select %3$I.repair(); commit;',
-        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
-        -- A backslash in a literal would depend on standard_conforming_strings.
-        chr(92))
-    end
-  from differences r
-  -- An application that shares the schema adds and changes its own functions.
-  where case when _is_own_function(r.signature) then true
-      when r.recorded_hash is null then not (select _has_application()) end
-    and r.signature not in (select o.signature from overloads o)
-  union all
-  select 'error', 'function changed', o.signature, 'new since the release was installed',
-    format('Calls of the queue''s function %s can fail, because its name is not unique. Rename '
-      'this function, or move it to another schema.', o.name)
-  from overloads o
+  select starts_with(coalesce(obj_description(n.oid, 'pg_namespace'), ''), _sharing_declaration())
+  from pg_namespace n
+  where n.nspname = current_schema()
 $$;
 
-comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';
+comment on function _is_declared_shared is 'Private: returns whether the schema''s comment says that an application shares it.';
 
 -- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
 -- row for each task. usual is the task's mean run time, or null if too few runs were reported.
@@ -41709,6 +41520,214 @@ as $$
 $$;
 
 comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
+
+-- _function_findings: returns doctor's findings about functions that were changed, added,
+-- dropped or overloaded.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The database has no copy of the released definitions, so the hint names the source file.
+--         A function that is created again is open to PUBLIC until repair has run.
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with differences as materialized (
+    select coalesce(i.signature, r.signature) as signature, i.hash, r.hash as recorded_hash
+    from _function_hashes() i
+    full join routine r on r.signature = i.signature
+    where i.hash is distinct from r.hash and exists (select from routine)
+  ), overloads as materialized (
+    -- _check_caller looks up a public function by its name alone.
+    select substr(f.object, length('function ') + 1) as signature, f.name
+    from _schema_functions() f
+    where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
+  )
+  select 'error', 'function changed', r.signature,
+    case when r.recorded_hash is null then 'new since the release was installed'
+      when r.hash is null then 'missing' else 'not as the release installed it' end,
+    case when r.recorded_hash is null or not _is_own_function(r.signature)
+      then format('Find out who made this change. If your application keeps its functions in this '
+        'schema, begin the schema''s comment with "%s". To accept only this change, connect as the '
+        'owner of the schema and run: %s', _sharing_declaration(),
+        case when r.hash is null
+          then format('delete from %I.routine where signature = %L;', current_schema(), r.signature)
+          else format('insert into %I.routine values (%L, %L) on conflict (signature) '
+            'do update set hash = excluded.hash;', current_schema(), r.signature, r.hash)
+        end)
+      when r.signature ~ '_(committed|edited)[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'last release that had this file), and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from differences r
+  -- An application that shares the schema adds and changes its own functions.
+  where (_is_own_function(r.signature) or not (select _is_declared_shared()))
+    and r.signature not in (select o.signature from overloads o)
+  union all
+  select 'error', 'function changed', o.signature, 'new since the release was installed',
+    format('Calls of the queue''s function %s can fail, because its name is not unique. Rename '
+      'this function, or move it to another schema.', o.name)
+  from overloads o
+$$;
+
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';
+
+-- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
+--         must grant functions again, it does so in the transaction that revokes them, so that no
+--         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
+--         _installation_findings reports the public functions that are open to PUBLIC.
+create or replace function _privilege_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+  with functions as materialized (select * from _schema_functions()),
+  installation as materialized (
+    select n.nspowner,
+      exists (select from functions f where not f.is_own)
+        or exists (select from _schema_relations() r where not r.is_own) as has_other_objects
+    from pg_namespace n
+    where n.nspname = current_schema()
+  ),
+  found as materialized (
+    select x.*
+    from _excess_privileges() x, installation n
+    -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
+    where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
+      -- An application needs its default privileges. A migration revokes what they give the queue.
+      and not (x.kind = 'default' and (select _is_declared_shared()))
+  ),
+  excess as materialized (
+    select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
+    from found x
+    where x.grantee <> 0 or x.kind <> 'function' or not exists (
+      select from found f
+      where f.grantee = 0
+        and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
+  ),
+  routines as materialized (
+    select f.object,
+      case when to_regproc(quote_ident(f.name)) = f.id
+        then format('%I.%I', current_schema(), f.name)
+        else (pg_identify_object('pg_proc'::regclass, f.id, 0)).identity
+      end as name
+    from functions f
+    where f.is_own
+  ),
+  callers as materialized (
+    select x.grantee, x.role, count(*) > 10 as revoke_all,
+      string_agg(r.name, ', ' order by r.name) as names,
+      string_agg(r.name, ', ' order by r.name) filter (where x.held) as held_names
+    from excess x
+    join routines r on r.object = x.object
+    group by x.grantee, x.role
+  ),
+  kept as (
+    select k.grantee, string_agg(r.name, ', ' order by r.name) as names
+    from (
+      select g.grantee, g.object from _granted_privileges() g
+      except
+      select x.grantee, x.object from excess x where not x.held
+    ) k
+    join routines r on r.object = k.object
+    group by k.grantee
+  ),
+  statements (grantee, step, statement) as (
+    select x.grantee, 1,
+      format('revoke %s on %s %I from %s cascade;',
+        lower(string_agg(distinct x.privilege, ', ' order by x.privilege)),
+        o.objects, current_schema(), x.role)
+    from excess x
+    join (
+      values ('schema', 'schema'), ('sequence', 'all sequences in schema'),
+        ('table', 'all tables in schema'), ('column', 'all tables in schema')
+    ) o (kind, objects) on o.kind = x.kind
+    group by x.grantee, x.role, o.objects
+    union all
+    select x.grantee, 2,
+      format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
+        (select pg_get_userbyid(n.nspowner) from installation n),
+        current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
+        x.role)
+    from excess x
+    where x.kind = 'default'
+    group by x.grantee, x.role, x.object
+    union all
+    select c.grantee, 3,
+      format(case when s.regranted is null then 'revoke execute on %1$s from %2$s cascade;'
+          else 'begin; revoke execute on %1$s from %2$s cascade; '
+            'grant execute on routine %3$s to %2$s; commit;'
+        end, s.revoked, c.role, s.regranted)
+    from callers c
+    left join kept k on k.grantee = c.grantee
+    cross join lateral (
+      select format('all routines in schema %I', current_schema()), k.names where c.revoke_all
+      union all
+      select 'routine ' || c.names, c.held_names where not c.revoke_all
+    ) s (revoked, regranted)
+  ),
+  counts as (
+    select x.grantee, x.kind, count(distinct x.object) as objects
+    from excess x
+    group by x.grantee, x.kind
+  )
+  select 'warning', 'excess privileges',
+    case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
+    'no capability gives its privileges on ' || d.objects,
+    case
+      -- A statement on all objects of the schema would include those of the application.
+      when (select n.has_other_objects from installation n) then concat(
+        case when h.for_defaults is not null
+          then format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        end,
+        'As the owner of the schema, run: ',
+        h.for_defaults || ' ',
+        (select format('revoke grant option for execute on routine %s from %s cascade; ',
+            c.held_names, c.role)
+          from callers c where c.grantee = d.grantee and c.held_names is not null),
+        format('select %I.repair();', current_schema()))
+      else 'As the owner of the schema, run: ' || h.hint
+    end
+  from (
+    select c.grantee, string_agg(
+        case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
+          else format('%s %s%s', c.objects, c.kind, case when c.objects > 1 then 's' end)
+        end, ', ' order by c.kind) as objects
+    from counts c
+    group by c.grantee
+  ) d
+  join (
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint,
+      string_agg(s.statement, ' ' order by s.statement) filter (where s.step = 2) as for_defaults
+    from statements s
+    group by s.grantee
+  ) h on h.grantee = d.grantee
+  order by 3
+  limit 100
+$$;
+
+comment on function _privilege_findings is 'Private: returns a finding of doctor for each role that has excess privileges.';
 
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
@@ -45188,17 +45207,8 @@ declare
   item text;
 begin
   -- After a removal, a function of that name is the application's.
-  if to_regclass('alembic_version') is not null then
-    if to_regprocedure('_repair()') is not null then
-      perform _repair();
-    end if;
-    -- remove.sql reads this comment. It needs none if the role cannot create schemas.
-    if current_setting('pgq_install.schema_is_given')::boolean
-      and has_database_privilege(current_database(), 'create')
-    then
-      comment on table alembic_version is
-        'The schema existed before the queue was installed, so a removal keeps it.';
-    end if;
+  if to_regclass('alembic_version') is not null and to_regprocedure('_repair()') is not null then
+    perform _repair();
   end if;
   foreach item in array current_setting('pgq_install.grants')::text[] loop
     execute item;

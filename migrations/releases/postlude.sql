@@ -5,17 +5,8 @@ declare
   item text;
 begin
   -- After a removal, a function of that name is the application's.
-  if to_regclass('alembic_version') is not null then
-    if to_regprocedure('_repair()') is not null then
-      perform _repair();
-    end if;
-    -- remove.sql reads this comment. It needs none if the role cannot create schemas.
-    if current_setting('pgq_install.schema_is_given')::boolean
-      and has_database_privilege(current_database(), 'create')
-    then
-      comment on table alembic_version is
-        'The schema existed before the queue was installed, so a removal keeps it.';
-    end if;
+  if to_regclass('alembic_version') is not null and to_regprocedure('_repair()') is not null then
+    perform _repair();
   end if;
   foreach item in array current_setting('pgq_install.grants')::text[] loop
     execute item;

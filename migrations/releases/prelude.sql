@@ -7,7 +7,6 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
-  created constant text := 'pgq_install.created_' || md5(target);
   has_objects boolean;
 begin
   if target = '' then
@@ -43,7 +42,6 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
-      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -108,8 +106,6 @@ begin
   perform set_config('pgq_install.committed', current_setting(committed), true);
 
   perform set_config('pgq_install.had_objects', has_objects::text, true);
-  perform set_config('pgq_install.schema_is_given',
-    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
   -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
   perform set_config('pgq_install.target', '', true);

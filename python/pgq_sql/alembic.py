@@ -67,7 +67,7 @@ def upgrade(
 def downgrade(
     op: Operations, to: str = BASE, *, from_: str | None = None, schema: str = SCHEMA
 ) -> None:
-    """Downgrade the schema to release `to`; the default removes the queue and all its jobs.
+    """Downgrade the schema to release `to`; the default removes the schema and all its jobs.
 
     Online, the downgrade starts at the installed release. Offline, it starts at `from_` (default:
     the release after `to`), and the script rejects any other release.

@@ -22,7 +22,6 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
-  created constant text := 'pgq_install.created_' || md5(target);
   has_objects boolean;
 begin
   if target = '' then
@@ -58,7 +57,6 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
-      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -123,8 +121,6 @@ begin
   perform set_config('pgq_install.committed', current_setting(committed), true);
 
   perform set_config('pgq_install.had_objects', has_objects::text, true);
-  perform set_config('pgq_install.schema_is_given',
-    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
   -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
   perform set_config('pgq_install.target', '', true);
@@ -352,10 +348,10 @@ set local pgq_install.added_functions = '{
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
-"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
-"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
-"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_other_privileges(oid)",
+"_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
+"_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
@@ -375,7 +371,7 @@ set local pgq_install.added_functions = '{
 "_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
 "_interface()",
 "_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
-"_is_ascending(bigint[])", "_is_dead_letter(jsonb)",
+"_is_ascending(bigint[])", "_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
@@ -538,9 +534,9 @@ set local pgq_install.added_functions = '{
 "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
-"_side_rows_are_swept(timestamp with time zone)", "_side_rows_flag(jsonb)", "_skip_stored_jobs()",
-"_skipping_schedules(timestamp with time zone)", "_slice_size()",
-"_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
+"_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
+"_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
+"_slice_size()", "_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
 "_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
 "_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
@@ -855,7 +851,8 @@ declare
 begin
   if current_setting('pgq_install.had_objects')::boolean then
     warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
-      'you can: a later release may need a name that your application uses', current_schema());
+      'you can: a later release may need a name that your application uses. Otherwise, the '
+      'schema''s comment should begin with "Shared with pgq_sql"', current_schema());
   end if;
   warnings := warnings || array(
     select format('schema %1$I was renamed from %2$I, and its functions now use the new '
@@ -23074,10 +23071,15 @@ as $$
   select 'error', 'function changed', r.signature,
     case when r.recorded_hash is null then 'new since the release was installed'
       when r.hash is null then 'missing' else 'not as the release installed it' end,
-    case when r.recorded_hash is null
-      then format('Find out who added the function. If it belongs to your application, record it '
-        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
-        current_schema(), r.signature, r.hash)
+    case when r.recorded_hash is null or not _is_own_function(r.signature)
+      then format('Find out who made this change. If your application keeps its functions in this '
+        'schema, begin the schema''s comment with "%s". To accept only this change, connect as the '
+        'owner of the schema and run: %s', _sharing_declaration(),
+        case when r.hash is null
+          then format('delete from %I.routine where signature = %L;', current_schema(), r.signature)
+          else format('insert into %I.routine values (%L, %L) on conflict (signature) '
+            'do update set hash = excluded.hash;', current_schema(), r.signature, r.hash)
+        end)
       when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
@@ -23093,8 +23095,7 @@ as $$
     end
   from differences r
   -- An application that shares the schema adds and changes its own functions.
-  where case when _is_own_function(r.signature) then true
-      when r.recorded_hash is null then not (select _has_application()) end
+  where (_is_own_function(r.signature) or not (select _is_declared_shared()))
     and r.signature not in (select o.signature from overloads o)
   union all
   select 'error', 'function changed', o.signature, 'new since the release was installed',
@@ -23587,7 +23588,7 @@ as $$
   installation as materialized (
     select n.nspowner,
       exists (select from functions f where not f.is_own)
-        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+        or exists (select from _schema_relations() r where not r.is_own) as has_other_objects
     from pg_namespace n
     where n.nspname = current_schema()
   ),
@@ -23597,7 +23598,7 @@ as $$
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
     where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
       -- An application needs its default privileges. A migration revokes what they give the queue.
-      and not (n.is_shared and x.kind = 'default')
+      and not (x.kind = 'default' and (select _is_declared_shared()))
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -23676,14 +23677,20 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || case
-      -- A statement on all objects of a shared schema would include those of the application.
-      when (select n.is_shared from installation n) then concat(
+    case
+      -- A statement on all objects of the schema would include those of the application.
+      when (select n.has_other_objects from installation n) then concat(
+        case when h.for_defaults is not null
+          then format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        end,
+        'As the owner of the schema, run: ',
+        h.for_defaults || ' ',
         (select format('revoke grant option for execute on routine %s from %s cascade; ',
             c.held_names, c.role)
           from callers c where c.grantee = d.grantee and c.held_names is not null),
         format('select %I.repair();', current_schema()))
-      else h.hint
+      else 'As the owner of the schema, run: ' || h.hint
     end
   from (
     select c.grantee, string_agg(
@@ -23694,7 +23701,8 @@ as $$
     group by c.grantee
   ) d
   join (
-    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint,
+      string_agg(s.statement, ' ' order by s.statement) filter (where s.step = 2) as for_defaults
     from statements s
     group by s.grantee
   ) h on h.grantee = d.grantee
@@ -31782,20 +31790,6 @@ begin
 end
 $$;
 
-create or replace function _has_application()
-returns boolean
-language sql
-stable
-set search_path from current
-set jit = off
-as $$
-  select exists (select from _schema_relations() r where not r.is_own)
-    or exists (
-      select replace(r.signature, '"', '') from routine r
-      except
-      select o.name from _own_objects() o)
-$$;
-
 create or replace function _has_other_privileges(role oid)
 returns boolean
 language sql
@@ -31815,6 +31809,17 @@ as $$
     ) o
     cross join lateral aclexplode(o.acl) x
     where x.grantee = role)
+$$;
+
+create or replace function _is_declared_shared()
+returns boolean
+language sql
+stable
+set search_path from current
+as $$
+  select starts_with(coalesce(obj_description(n.oid, 'pg_namespace'), ''), _sharing_declaration())
+  from pg_namespace n
+  where n.nspname = current_schema()
 $$;
 
 create or replace function _is_held_back(target queue, group_key text)
@@ -32306,7 +32311,6 @@ begin
     '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
     'time zone)',
     '_handle_failover()',
-    '_has_application()',
     '_has_begun(bigint)',
     '_has_done_day(timestamp with time zone)',
     '_has_given_retry_limit(bigint)',
@@ -32373,6 +32377,7 @@ begin
     '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
     '_is_ascending(bigint[])',
     '_is_dead_letter(jsonb)',
+    '_is_declared_shared()',
     '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
     'zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
@@ -32777,6 +32782,7 @@ begin
     'interval[])',
     '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
     '_settled(bigint,timestamp with time zone)',
+    '_sharing_declaration()',
     '_side_rows_are_swept(timestamp with time zone)',
     '_side_rows_flag(jsonb)',
     '_skip_stored_jobs()',
@@ -33557,6 +33563,12 @@ returns text
 language sql
 volatile
 return set_config(_setting_name('deferred'), defers::text, true);
+
+create or replace function _sharing_declaration()
+returns text
+language sql
+immutable
+return 'Shared with pgq_sql';
 
 create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
 returns boolean
@@ -40025,9 +40037,9 @@ comment on function _first_due_at is 'Private: returns one row with the result o
 
 comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
 
-comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
-
 comment on function _has_other_privileges is 'Private: returns whether a role was granted a privilege on an object of an application that shares the schema.';
+
+comment on function _is_declared_shared is 'Private: returns whether the schema''s comment says that an application shares it.';
 
 comment on function _is_held_back is 'Private: returns whether a new job must wait for the end of its queue''s pause, or behind parked jobs of its group. It returns null if _group_is_blocked does.';
 
@@ -40070,6 +40082,8 @@ comment on function _schema_functions is 'Private: returns the functions and pro
 comment on function _schema_relations is 'Private: returns the tables, views and sequences in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
 
 comment on function _set_deferred_maintenance is 'Private: sets what _defers_maintenance returns.';
+
+comment on function _sharing_declaration is 'Private: returns the words that begin the comment of a shared schema.';
 
 comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
 
@@ -40240,17 +40254,8 @@ declare
   item text;
 begin
   -- After a removal, a function of that name is the application's.
-  if to_regclass('alembic_version') is not null then
-    if to_regprocedure('_repair()') is not null then
-      perform _repair();
-    end if;
-    -- remove.sql reads this comment. It needs none if the role cannot create schemas.
-    if current_setting('pgq_install.schema_is_given')::boolean
-      and has_database_privilege(current_database(), 'create')
-    then
-      comment on table alembic_version is
-        'The schema existed before the queue was installed, so a removal keeps it.';
-    end if;
+  if to_regclass('alembic_version') is not null and to_regprocedure('_repair()') is not null then
+    perform _repair();
   end if;
   foreach item in array current_setting('pgq_install.grants')::text[] loop
     execute item;

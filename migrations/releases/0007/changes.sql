@@ -2777,10 +2777,15 @@ as $$
   select 'error', 'function changed', r.signature,
     case when r.recorded_hash is null then 'new since the release was installed'
       when r.hash is null then 'missing' else 'not as the release installed it' end,
-    case when r.recorded_hash is null
-      then format('Find out who added the function. If it belongs to your application, record it '
-        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
-        current_schema(), r.signature, r.hash)
+    case when r.recorded_hash is null or not _is_own_function(r.signature)
+      then format('Find out who made this change. If your application keeps its functions in this '
+        'schema, begin the schema''s comment with "%s". To accept only this change, connect as the '
+        'owner of the schema and run: %s', _sharing_declaration(),
+        case when r.hash is null
+          then format('delete from %I.routine where signature = %L;', current_schema(), r.signature)
+          else format('insert into %I.routine values (%L, %L) on conflict (signature) '
+            'do update set hash = excluded.hash;', current_schema(), r.signature, r.hash)
+        end)
       when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
@@ -2796,8 +2801,7 @@ as $$
     end
   from differences r
   -- An application that shares the schema adds and changes its own functions.
-  where case when _is_own_function(r.signature) then true
-      when r.recorded_hash is null then not (select _has_application()) end
+  where (_is_own_function(r.signature) or not (select _is_declared_shared()))
     and r.signature not in (select o.signature from overloads o)
   union all
   select 'error', 'function changed', o.signature, 'new since the release was installed',
@@ -3090,22 +3094,6 @@ begin
   perform _record_failover_check(here);
 end
 $$;
-
-create or replace function _has_application()
-returns boolean
-language sql
-stable
-set search_path from current
-set jit = off
-as $$
-  select exists (select from _schema_relations() r where not r.is_own)
-    or exists (
-      select replace(r.signature, '"', '') from routine r
-      except
-      select o.name from _own_objects() o)
-$$;
-
-comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
 
 create or replace function _has_other_privileges(role oid)
 returns boolean
@@ -3775,6 +3763,19 @@ as $$
       ('_now', 'function', '{observer,admin}', '0001', null)
   ) v (name, kind, capabilities, release, route)
 $$;
+
+create or replace function _is_declared_shared()
+returns boolean
+language sql
+stable
+set search_path from current
+as $$
+  select starts_with(coalesce(obj_description(n.oid, 'pg_namespace'), ''), _sharing_declaration())
+  from pg_namespace n
+  where n.nspname = current_schema()
+$$;
+
+comment on function _is_declared_shared is 'Private: returns whether the schema''s comment says that an application shares it.';
 
 create or replace function _is_held_back(target queue, group_key text)
 returns boolean
@@ -4860,7 +4861,6 @@ begin
     '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
     'time zone)',
     '_handle_failover()',
-    '_has_application()',
     '_has_begun(bigint)',
     '_has_done_day(timestamp with time zone)',
     '_has_given_retry_limit(bigint)',
@@ -4927,6 +4927,7 @@ begin
     '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
     '_is_ascending(bigint[])',
     '_is_dead_letter(jsonb)',
+    '_is_declared_shared()',
     '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
     'zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
@@ -5331,6 +5332,7 @@ begin
     'interval[])',
     '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
     '_settled(bigint,timestamp with time zone)',
+    '_sharing_declaration()',
     '_side_rows_are_swept(timestamp with time zone)',
     '_side_rows_flag(jsonb)',
     '_skip_stored_jobs()',
@@ -6028,7 +6030,7 @@ as $$
   installation as materialized (
     select n.nspowner,
       exists (select from functions f where not f.is_own)
-        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+        or exists (select from _schema_relations() r where not r.is_own) as has_other_objects
     from pg_namespace n
     where n.nspname = current_schema()
   ),
@@ -6038,7 +6040,7 @@ as $$
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
     where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
       -- An application needs its default privileges. A migration revokes what they give the queue.
-      and not (n.is_shared and x.kind = 'default')
+      and not (x.kind = 'default' and (select _is_declared_shared()))
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -6117,14 +6119,20 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || case
-      -- A statement on all objects of a shared schema would include those of the application.
-      when (select n.is_shared from installation n) then concat(
+    case
+      -- A statement on all objects of the schema would include those of the application.
+      when (select n.has_other_objects from installation n) then concat(
+        case when h.for_defaults is not null
+          then format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        end,
+        'As the owner of the schema, run: ',
+        h.for_defaults || ' ',
         (select format('revoke grant option for execute on routine %s from %s cascade; ',
             c.held_names, c.role)
           from callers c where c.grantee = d.grantee and c.held_names is not null),
         format('select %I.repair();', current_schema()))
-      else h.hint
+      else 'As the owner of the schema, run: ' || h.hint
     end
   from (
     select c.grantee, string_agg(
@@ -6135,7 +6143,8 @@ as $$
     group by c.grantee
   ) d
   join (
-    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint,
+      string_agg(s.statement, ' ' order by s.statement) filter (where s.step = 2) as for_defaults
     from statements s
     group by s.grantee
   ) h on h.grantee = d.grantee
@@ -7339,6 +7348,14 @@ begin
   end if;
 end
 $$;
+
+create or replace function _sharing_declaration()
+returns text
+language sql
+immutable
+return 'Shared with pgq_sql';
+
+comment on function _sharing_declaration is 'Private: returns the words that begin the comment of a shared schema.';
 
 create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
 returns void

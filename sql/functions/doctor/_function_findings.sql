@@ -26,10 +26,15 @@ as $$
   select 'error', 'function changed', r.signature,
     case when r.recorded_hash is null then 'new since the release was installed'
       when r.hash is null then 'missing' else 'not as the release installed it' end,
-    case when r.recorded_hash is null
-      then format('Find out who added the function. If it belongs to your application, record it '
-        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
-        current_schema(), r.signature, r.hash)
+    case when r.recorded_hash is null or not _is_own_function(r.signature)
+      then format('Find out who made this change. If your application keeps its functions in this '
+        'schema, begin the schema''s comment with "%s". To accept only this change, connect as the '
+        'owner of the schema and run: %s', _sharing_declaration(),
+        case when r.hash is null
+          then format('delete from %I.routine where signature = %L;', current_schema(), r.signature)
+          else format('insert into %I.routine values (%L, %L) on conflict (signature) '
+            'do update set hash = excluded.hash;', current_schema(), r.signature, r.hash)
+        end)
       when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
@@ -45,8 +50,7 @@ as $$
     end
   from differences r
   -- An application that shares the schema adds and changes its own functions.
-  where case when _is_own_function(r.signature) then true
-      when r.recorded_hash is null then not (select _has_application()) end
+  where (_is_own_function(r.signature) or not (select _is_declared_shared()))
     and r.signature not in (select o.signature from overloads o)
   union all
   select 'error', 'function changed', o.signature, 'new since the release was installed',

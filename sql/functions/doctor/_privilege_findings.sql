@@ -19,7 +19,7 @@ as $$
   installation as materialized (
     select n.nspowner,
       exists (select from functions f where not f.is_own)
-        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+        or exists (select from _schema_relations() r where not r.is_own) as has_other_objects
     from pg_namespace n
     where n.nspname = current_schema()
   ),
@@ -29,7 +29,7 @@ as $$
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
     where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
       -- An application needs its default privileges. A migration revokes what they give the queue.
-      and not (n.is_shared and x.kind = 'default')
+      and not (x.kind = 'default' and (select _is_declared_shared()))
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -108,14 +108,20 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || case
-      -- A statement on all objects of a shared schema would include those of the application.
-      when (select n.is_shared from installation n) then concat(
+    case
+      -- A statement on all objects of the schema would include those of the application.
+      when (select n.has_other_objects from installation n) then concat(
+        case when h.for_defaults is not null
+          then format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        end,
+        'As the owner of the schema, run: ',
+        h.for_defaults || ' ',
         (select format('revoke grant option for execute on routine %s from %s cascade; ',
             c.held_names, c.role)
           from callers c where c.grantee = d.grantee and c.held_names is not null),
         format('select %I.repair();', current_schema()))
-      else h.hint
+      else 'As the owner of the schema, run: ' || h.hint
     end
   from (
     select c.grantee, string_agg(
@@ -126,7 +132,8 @@ as $$
     group by c.grantee
   ) d
   join (
-    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint,
+      string_agg(s.statement, ' ' order by s.statement) filter (where s.step = 2) as for_defaults
     from statements s
     group by s.grantee
   ) h on h.grantee = d.grantee

@@ -364,7 +364,6 @@ begin
     '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
     'time zone)',
     '_handle_failover()',
-    '_has_application()',
     '_has_begun(bigint)',
     '_has_done_day(timestamp with time zone)',
     '_has_given_retry_limit(bigint)',
@@ -431,6 +430,7 @@ begin
     '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
     '_is_ascending(bigint[])',
     '_is_dead_letter(jsonb)',
+    '_is_declared_shared()',
     '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
     'zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
@@ -835,6 +835,7 @@ begin
     'interval[])',
     '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
     '_settled(bigint,timestamp with time zone)',
+    '_sharing_declaration()',
     '_side_rows_are_swept(timestamp with time zone)',
     '_side_rows_flag(jsonb)',
     '_skip_stored_jobs()',

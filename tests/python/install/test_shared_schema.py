@@ -14,6 +14,7 @@ from support.install.shared_schema import add_application, application
 from support.install.upgrade import OLDER, column, value
 from support.schema import catalog
 
+SHARED = "Shared with pgq_sql. It has the tables of the shop."
 FUNCTIONS = """
     select replace(oid::regprocedure::text, '"', '') from pg_proc
     where pronamespace = 'pgq_sql'::regnamespace"""
@@ -35,6 +36,16 @@ def name(role):
 def empty(empty_database):
     with psycopg.connect(empty_database, autocommit=True) as conn:
         yield conn
+
+
+def declare_shared(conn, schema="pgq_sql"):
+    conn.execute(f"comment on schema {schema} is '{SHARED}'")
+
+
+def follow_hints(conn):
+    for hint in column(conn, "select hint from pgq_sql.doctor() where subject !~ '^pid'"):
+        assert '"Shared with pgq_sql"' in hint
+        conn.execute(hint.partition("run: ")[2])
 
 
 def findings(conn):
@@ -141,23 +152,27 @@ def test_an_extension_in_the_schema_is_left_alone(server, empty_database, empty,
 
 
 @pytest.mark.parametrize("may_create_schemas", [True, False])
-def test_a_removal_keeps_a_given_schema(server, role, admin, may_create_schemas):
+def test_a_removal_keeps_a_schema_that_is_declared_as_shared(
+    server, role, admin, may_create_schemas
+):
     dsn = role()
     owner = login(dsn)[0]
     admin.execute(f"create schema given authorization {owner}")
+    declare_shared(admin, "given")
     if may_create_schemas:
         admin.execute(f"grant create on database {admin.info.dbname} to {owner}")
     before = catalog.leftovers(admin).keys()
     _install.migrate(dsn, schema="given", to="0002")
     for _ in range(2):
         _install.migrate(dsn, schema="given", to="base", downgrade=True)
-        assert value(admin, "select obj_description('given'::regnamespace)") is None
+        assert value(admin, "select obj_description('given'::regnamespace)") == SHARED
     assert catalog.leftovers(admin).keys() == before
     assert _install.migrate(dsn, schema="given", to="0001").end == "0001"
 
 
 class TestAccess:
     def test_grants_and_repairs_leave_the_application_alone(self, conn, name):
+        declare_shared(conn)
         before = add_application(conn, name)
         for call in ("grant_access(%s, 'admin')", "revoke_access(%s, 'admin')", "repair()"):
             conn.execute(f"select pgq_sql.{call}".replace("%s", f"'{name}'"))
@@ -178,6 +193,7 @@ class TestAccess:
         assert warnings == [f"role {name} loses CREATE on schema pgq_sql"]
 
     def test_the_hint_for_excess_privileges_spares_the_application(self, conn, name):
+        declare_shared(conn)
         before = add_application(conn, name)
         conn.execute("select pgq_sql.grant_access(%s, 'producer')", [name])
         conn.execute(f"""
@@ -194,6 +210,7 @@ class TestAccess:
 
 class TestDoctor:
     def test_an_application_may_change_its_functions(self, conn, name):
+        declare_shared(conn)
         add_application(conn, name)
         conn.execute("select pgq_sql._finish_release()")
         conn.execute("""
@@ -204,12 +221,35 @@ class TestDoctor:
             alter function pgq_sql.ack set jit = on""")
         assert [subject.partition("(")[0] for _, subject in findings(conn)] == ["ack"]
 
-    def test_the_first_added_function_of_a_schema_is_reported(self, conn):
-        conn.execute("create function pgq_sql.mine() returns integer return 1")
-        hint = value(conn, "select hint from pgq_sql.doctor() where finding = 'function changed'")
-        conn.execute(hint.partition("run: ")[2])
-        conn.execute("create function pgq_sql.another() returns integer return pgq_sql.mine()")
+    def test_every_function_counts_without_the_declaration(self, conn, name):
+        add_application(conn, name)
+        conn.execute("""
+            select pgq_sql._finish_release();
+            alter function pgq_sql.app_secret set jit = on;
+            drop function pgq_sql.app_vat;
+            create function pgq_sql.app_new() returns integer return 1""")
+        before, changed = application(conn), ["app_new()", "app_secret()", "app_vat(numeric)"]
+        assert sorted(findings(conn)) == [("function changed", one) for one in changed]
+        follow_hints(conn)
         assert findings(conn) == []
+        assert application(conn) == before
+
+    def test_default_privileges_count_without_the_declaration(self, conn, name):
+        before = add_application(conn, name)
+        conn.execute("select pgq_sql._finish_release()")
+        conn.execute(f"alter default privileges in schema pgq_sql grant insert on tables to {name}")
+        assert findings(conn) == [("excess privileges", f'role "{name}"')]
+        follow_hints(conn)
+        assert findings(conn) == []
+        assert application(conn) == before
+
+    def test_the_declaration_survives_migrations(self, empty_database, empty):
+        empty.execute("create schema pgq_sql")
+        declare_shared(empty)
+        for release in (*OLDER, NEWEST):
+            _install.migrate(empty_database, to=release)
+        empty.execute("create function pgq_sql.mine() returns integer return 1")
+        assert findings(empty) == []
 
     def test_an_overload_is_reported_once_without_an_application(self, conn):
         conn.execute("create function pgq_sql.cancel(uuid) returns integer return 1")
@@ -217,6 +257,7 @@ class TestDoctor:
         assert "Rename" in value(conn, "select hint from pgq_sql.doctor()")
 
     def test_an_overload_is_reported_and_costs_no_grant(self, conn, name):
+        declare_shared(conn)
         add_application(conn, name)
         conn.execute("create function pgq_sql.cancel(uuid) returns integer return 1")
         conn.execute("select pgq_sql.grant_access(%s, 'admin')", [name])

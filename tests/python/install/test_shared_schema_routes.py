@@ -70,6 +70,17 @@ def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
     assert value(conn, "select obj_description('pgq_sql'::regnamespace)") is None
 
 
+@pytest.mark.parametrize("name", INSTALL_METHODS)
+@pytest.mark.sample(3)
+def test_a_removal_keeps_an_empty_schema_that_is_declared_as_shared(
+    name, empty_database, conn, tmp_path
+):
+    conn.execute("create schema pgq_sql; comment on schema pgq_sql is 'Shared with pgq_sql'")
+    INSTALL_METHODS[name].up(empty_database, "pgq_sql", tmp_path)
+    INSTALL_METHODS[name].down(empty_database, "pgq_sql", tmp_path)
+    assert value(conn, "select obj_description('pgq_sql'::regnamespace)") == "Shared with pgq_sql"
+
+
 def test_installation_and_removal_with_django(empty_database, conn, role, tmp_path):
     before, project = add_application(conn, role), Project(tmp_path, empty_database)
     assert project.manage("migrate").stderr.count(NOT_EMPTY) == 1

@@ -31,7 +31,7 @@ Check = Annotated[
 Downgrade = Annotated[
     bool,
     typer.Option(
-        "--downgrade", help="Allow a downgrade, which can lose data. base removes the queue."
+        "--downgrade", help="Allow a downgrade, which can lose data. base drops the schema."
     ),
 ]
 Shard = Annotated[

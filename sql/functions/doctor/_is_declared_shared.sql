@@ -1,0 +1,14 @@
+-- _is_declared_shared: returns whether the schema's comment says that an application shares it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_declared_shared()
+returns boolean
+language sql
+stable
+set search_path from current
+as $$
+  select starts_with(coalesce(obj_description(n.oid, 'pg_namespace'), ''), _sharing_declaration())
+  from pg_namespace n
+  where n.nspname = current_schema()
+$$;
