@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import time
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
@@ -38,7 +37,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     request = _request(task, job, saved)
     job_run = JobRun(
         report=partial(_report, saved),
-        has_timed_out=partial(_has_timed_out, job),
+        has_timed_out=lambda: job._state.timed_out,
         shares_process=context_of(job).shares_process,
     )
     encoded: object = None
@@ -108,11 +107,6 @@ def _first_call(job: RunningJob) -> tuple[list[Any], dict[str, Any]]:
 
 def _report(saved: Saved, state: str, meta: object) -> None:
     saved.note("report", _stored.encode_report(state, meta))
-
-
-def _has_timed_out(job: RunningJob) -> bool:
-    """Return whether the run has exceeded the task's `time_limit` or the job's `max_run_time`."""
-    return job._state.timed_out or (bool(job.lost) and job._claim.is_overdue(time.monotonic()))
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
