@@ -63,8 +63,9 @@ begin
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
         using errcode = 'insufficient_privilege',
-          hint = format('Ask the owner of the database for: create schema %I authorization %I;',
-            target, current_user);
+          hint = format('Use an existing schema, and give it the comment "Shared with pgq_sql" so '
+            'that a removal keeps it. Ask the owner of the database for: '
+            'create schema %I authorization %I;', target, current_user);
     end;
   elsif owner <> current_user then
     raise exception 'schema % belongs to %, not to %',
@@ -852,8 +853,7 @@ declare
 begin
   if current_setting('pgq_install.had_objects')::boolean then
     warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
-      'you can: a later release may need a name that your application uses. Otherwise, the '
-      'schema''s comment should begin with "Shared with pgq_sql"', current_schema());
+      'you can: a later release may need a name that your application uses', current_schema());
   end if;
   warnings := warnings || array(
     select format('schema %1$I was renamed from %2$I, and its functions now use the new '
@@ -39967,8 +39967,8 @@ comment on function _follow_up_findings is 'Private: returns the findings of doc
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  first_installation.sql and remove.sql repeat the words, because they run while this
---         function does not exist.
+-- Notes:  prelude.sql and remove.sql repeat the words, because they run while this function
+--         does not exist.
 create or replace function _sharing_declaration()
 returns text
 language sql
@@ -41697,12 +41697,11 @@ as $$
     case
       -- A statement on all objects of the schema would include those of the application.
       when (select n.has_other_objects from installation n) then concat(
-        case when h.for_defaults is not null
-          then format('If your application needs the default privileges, begin the schema''s '
-            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        case when h.for_defaults is null then 'As the owner of the schema, run: '
+          else format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s". Otherwise, connect as the owner of the schema and run: %s ',
+            _sharing_declaration(), h.for_defaults)
         end,
-        'As the owner of the schema, run: ',
-        h.for_defaults || ' ',
         (select format('revoke grant option for execute on routine %s from %s cascade; ',
             c.held_names, c.role)
           from callers c where c.grantee = d.grantee and c.held_names is not null),

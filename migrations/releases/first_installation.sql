@@ -6,8 +6,7 @@ declare
 begin
   if current_setting('pgq_install.had_objects')::boolean then
     warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
-      'you can: a later release may need a name that your application uses. Otherwise, the '
-      'schema''s comment should begin with "Shared with pgq_sql"', current_schema());
+      'you can: a later release may need a name that your application uses', current_schema());
   end if;
   warnings := warnings || array(
     select format('schema %1$I was renamed from %2$I, and its functions now use the new '

@@ -46,8 +46,9 @@ begin
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
         using errcode = 'insufficient_privilege',
-          hint = format('Ask the owner of the database for: create schema %I authorization %I;',
-            target, current_user);
+          hint = format('Use an existing schema, and give it the comment "Shared with pgq_sql" so '
+            'that a removal keeps it. Ask the owner of the database for: '
+            'create schema %I authorization %I;', target, current_user);
     end;
   elsif owner <> current_user then
     raise exception 'schema % belongs to %, not to %',

@@ -111,12 +111,11 @@ as $$
     case
       -- A statement on all objects of the schema would include those of the application.
       when (select n.has_other_objects from installation n) then concat(
-        case when h.for_defaults is not null
-          then format('If your application needs the default privileges, begin the schema''s '
-            'comment with "%s", and call doctor again. ', _sharing_declaration())
+        case when h.for_defaults is null then 'As the owner of the schema, run: '
+          else format('If your application needs the default privileges, begin the schema''s '
+            'comment with "%s". Otherwise, connect as the owner of the schema and run: %s ',
+            _sharing_declaration(), h.for_defaults)
         end,
-        'As the owner of the schema, run: ',
-        h.for_defaults || ' ',
         (select format('revoke grant option for execute on routine %s from %s cascade; ',
             c.held_names, c.role)
           from callers c where c.grantee = d.grantee and c.held_names is not null),

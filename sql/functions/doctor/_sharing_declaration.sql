@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  first_installation.sql and remove.sql repeat the words, because they run while this
---         function does not exist.
+-- Notes:  prelude.sql and remove.sql repeat the words, because they run while this function
+--         does not exist.
 create or replace function _sharing_declaration()
 returns text
 language sql
