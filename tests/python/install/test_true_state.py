@@ -87,6 +87,7 @@ class TestRenamedSchema:
         conn.execute(
             "create function pgq_sql.mine() returns int set search_path = pgq_sql return 1"
         )
+        conn.execute("comment on schema pgq_sql is 'Shared with pgq_sql'")
         conn.execute("create table pgq_sql.orders (); select pgq_sql.create_queue('q')")
         rename(conn, ODD_SCHEMA)
         schema = ("--schema", ODD_SCHEMA)
