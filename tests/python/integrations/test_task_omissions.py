@@ -110,6 +110,15 @@ def test_a_missing_retry_for_is_reported_if_the_role_can_read_the_settings(
     assert caplog.text.count("all its attempts within its task's retry_for") == (not reported)
 
 
+def test_the_early_end_of_a_dead_letter_is_reported(client, caplog):
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    client.enqueue("q", headers={"task": "call"})
+    assert impatient_task(client)[0].worker().run(until_idle=True).dead == 1
+    assert lacking(caplog) == []
+    assert caplog.text.count("all its attempts within its task's retry_for") == 1
+
+
 def test_a_role_that_cannot_read_options_compares_the_attempts(client, as_role, caplog):
     client.enqueue("q", headers={"task": "charge"})
     info = as_role("worker", "producer").info
