@@ -12,6 +12,7 @@ COMMITS = {
     "0004": "96c31e46",
     "0005": "d6b1e830",
     "0006": "777f113e",
+    "0007": "00b99c3a",
 }
 """The commit of the package that introduced each frozen schema release."""
 

@@ -9,10 +9,10 @@ down_revision = None  # in an existing project, the latest revision
 
 
 def upgrade() -> None:
-    pgq_sql.alembic.upgrade(op, to="0007")
+    pgq_sql.alembic.upgrade(op, to="0008")
     op.execute("""select pgq_sql.create_queue('mails', options => '{"retry_for": "1 day"}')""")
     op.execute("""select pgq_sql.create_queue('reports', options => '{"retry_for": "1 hour"}')""")
 
 
 def downgrade() -> None:
-    pgq_sql.alembic.downgrade(op, from_="0007")
+    pgq_sql.alembic.downgrade(op, from_="0008")
