@@ -48,7 +48,13 @@ def uri(server: str, name: str) -> str:
 def temporary() -> Iterator[str]:
     """Start a temporary server and yield its URI. Raises NoServer if none is installed."""
     with Cluster(settings=NON_DURABLE) as cluster:
-        yield cluster.uri
+        # The application may need these variables for another server, so they stay set.
+        dsn = cluster.uri
+        if os.environ.get("PGHOSTADDR"):  # libpq would prefer that address to the socket.
+            dsn += "&hostaddr="
+        if os.environ.get("PGCHANNELBINDING") == "require":  # That needs TLS and a password.
+            dsn += "&channel_binding=disable"
+        yield dsn
 
 
 def _execute(server: str, statement: LiteralString, *names: str) -> None:

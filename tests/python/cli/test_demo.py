@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -16,6 +17,7 @@ from pgq_sql._db import _launcher
 from pgq_sql.cli import main
 from pgq_sql.cli._commands.demo import _server, _work
 from pgq_sql.cli._commands.demo._work import LineCounts, count_lines, standard_library
+from support.install.install_methods import pgq
 
 
 @pytest.fixture
@@ -68,13 +70,26 @@ def test_unreachable_server(demo, tmp_path):
     assert str(tmp_path) in line
 
 
+def test_an_error_names_the_variable_that_selects_the_server(demo, tmp_path, monkeypatch):
+    monkeypatch.setenv("PGHOST", str(tmp_path))
+    assert demo(status=3).err.endswith("To use a temporary server, unset PGHOST.\n")
+
+
+def test_shows_the_output_of_a_failed_program(demo, monkeypatch):
+    monkeypatch.setattr(_server, "Cluster", partial(_launcher.Cluster, settings={"unknown": 1}))
+    (line,) = demo(status=1).err.splitlines()
+    assert "pg_ctl exited with status 1" in line
+    assert 'parameter "unknown"' in line
+
+
 def test_failed_check_sets_the_exit_status(demo, database, monkeypatch):
     monkeypatch.setattr(_work.Demo, "verify", lambda *_: ["wrong count"])
     assert "check failed: wrong count" in demo(f"--dsn={database}", status=1).out
 
 
 def test_keep_prints_working_commands(demo):
-    out = demo("--keep").out
+    # The server must outlast the process.
+    out = pgq(None, "demo", "--limit=3", "--keep").out
     dsn = re.search(r'"(postgresql:.*?)"', out)[1]
     try:
         with psycopg.connect(dsn) as conn:
@@ -86,7 +101,9 @@ def test_keep_prints_working_commands(demo):
     assert not Path(conninfo_to_dict(dsn)["host"]).exists()
 
 
-def test_removes_the_server_it_started(demo):
+def test_removes_the_server_it_started(demo, monkeypatch):
+    monkeypatch.setenv("LANG", "xx_XX.UTF-8")
+    monkeypatch.setenv("PGOPTIONS", "-c role=of_another_server")
     dsn = json.loads(demo("--json").out)["dsn"]
     assert not Path(conninfo_to_dict(dsn)["host"]).exists()
 

@@ -46,6 +46,29 @@ def test_order_of_preference(public, monkeypatch):
         find_bindir(14)
 
 
+def test_an_unusable_installation_is_reported(public, monkeypatch):
+    too_old = stub(public / "old", "postgres (PostgreSQL) 14.9")
+    broken = stub(public / "broken", "")
+    (broken / "postgres").write_text("#!/bin/sh\necho 'libicu.so is missing' >&2\nexit 127\n")
+    monkeypatch.setattr(_launcher, "_candidates", lambda: [too_old, broken])
+    with pytest.raises(NoServer, match=r"(?s)14\.9.*status 127: libicu.so is missing.*conda-forge"):
+        find_bindir()
+
+
+@pytest.mark.parametrize(
+    ("variables", "collation"),
+    [({"LC_ALL": "C"}, "C"), ({"LC_TIME": "xx_XX.UTF-8"}, "C.UTF-8")],
+)
+def test_only_an_unusable_locale_is_replaced(public, monkeypatch, variables, collation):
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    unfit_for_a_socket = public / 'a, "$b"'
+    unfit_for_a_socket.mkdir()
+    with Cluster(parent=unfit_for_a_socket) as cluster, psycopg.connect(cluster.uri) as conn:
+        found = conn.execute("select distinct datcollate from pg_database").fetchall()
+    assert found == [(collation,)]
+
+
 def test_data_directory_is_kept_and_reused(public):
     data = public / "my data"
     with Cluster(find_bindir(newest=True), data=data, parent=public) as first:

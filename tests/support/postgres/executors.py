@@ -16,6 +16,7 @@ from types import ModuleType
 from pytest_postgresql import factories
 
 from pgq_sql._db._launcher import Cluster, _private_directory, embedded_bindir
+from pgq_sql._db._watchdog import start_watchdog
 from support.postgres.servers import SETTINGS, Login, tmpfs
 
 SHARED_SETTINGS = SETTINGS | {
@@ -86,6 +87,11 @@ def _process(request, bindir):
     hba_file = directory / "pg_hba.conf"
     hba_file.write_text(HBA)
     settings = SHARED_SETTINGS | {"listen_addresses": LOOPBACK, "hba_file": hba_file}
+    # The library names its data directory only after the start. With these two files, pg_ctl can
+    # stop the server through our directory instead.
+    settings["external_pid_file"] = directory / "postmaster.pid"
+    (directory / "PG_VERSION").touch()
+    request.session.addfinalizer(start_watchdog(bindir, directory, directory))
     fixture = factories.postgresql_proc(
         executable=str(bindir / "pg_ctl"),
         host=LOOPBACK,

@@ -16,6 +16,7 @@ from typing import Literal
 import psycopg
 
 from pgq_sql._db._launcher import as_account, installations, run_as
+from pgq_sql._db._watchdog import start_watchdog
 from support.postgres.servers import Choice, Server, wait_until
 
 Mode = Literal["fast", "immediate"]
@@ -180,11 +181,13 @@ class PrivateServer:
         """Run a read-only streaming standby."""
         with tempfile.TemporaryDirectory(prefix="pgq-standby-") as folder:
             node = self.node.copy(Path(folder), self.server.port + 1)
+            cancel = start_watchdog(node.bindir, node.data, folder, **as_account(node.account))
             try:
                 node.start()
                 yield node.server
             finally:
                 node.stop("immediate")
+                cancel()
 
     def close(self):
         self.node.stop("immediate")

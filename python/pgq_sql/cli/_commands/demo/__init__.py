@@ -21,13 +21,12 @@ from ...._schema._releases import BASE
 from ....client import Client
 from ....router import place
 from ..._command import Invocation, command
-from ..._connection import connection_hint
 from ..._host import command_name
 from ..._input.options import integer_option
 from ..._operations.dashboard import HOST, PORT, Port, listen, serve
 from ..._output.messages import FAILED, progress
 from ..._output.values import print_json
-from ._server import SHARDS, DemoServer, demo_cluster, demo_server
+from ._server import SHARDS, DemoServer, demo_cluster, demo_server, install_schema
 from ._traffic import MAILS, PLACEMENT, traffic
 from ._work import PINGS, QUEUE, Demo, standard_library
 
@@ -99,8 +98,7 @@ def demo(
             server = stack.enter_context(
                 demo_cluster(keep) if cluster else demo_server(ctx.dsn, data, keep)
             )
-        with connection_hint(server.dsn):
-            installed = cluster or _install.migrate(server.dsn).start == BASE
+        installed = cluster or install_schema(server)
         if cluster:
             for queue, shard in (PLACEMENT if web else queues).items():
                 place(server.dsn, queue, shard)

@@ -8,8 +8,15 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from ...._db._launcher import LIBPQ_VARIABLES, Cluster
+import psycopg
+
+from ...._db._launcher import LIBPQ_VARIABLES, Cluster, postgres_variables
+from ...._schema import _install
+from ...._schema._releases import BASE
+from ....errors import PgqError
 from ....router._local import start_cluster
+from ..._connection import connection_hint
+from ..._output.messages import FAILED, UNREACHABLE, fail, format_error, is_unreachable
 
 SHARDS = 3
 
@@ -30,21 +37,50 @@ def demo_server(dsn: str, data: Path | None, keep: bool) -> Iterator[DemoServer]
     if dsn or any(os.environ.get(name) for name in LIBPQ_VARIABLES):
         yield DemoServer(dsn, started=False)
         return
-    with ExitStack() as cleanup:
+    with _without_postgres_variables(), ExitStack() as cleanup:
         cluster = cleanup.enter_context(Cluster(data=data))
         yield _started(cluster.uri, [cluster])
         if keep:
+            cluster.detach()
             cleanup.pop_all()
 
 
 @contextmanager
 def demo_cluster(keep: bool) -> Iterator[DemoServer]:
     """Start a router and its shards, which `keep` leaves running if the demo succeeds."""
-    with ExitStack() as cleanup:
+    with _without_postgres_variables(), ExitStack() as cleanup:
         cluster = start_cluster(cleanup, SHARDS, fsync=False)
         yield _started(cluster.dsn, cluster.servers)
         if keep:
+            for server in cluster.servers:
+                server.detach()
             cleanup.pop_all()
+
+
+def install_schema(server: DemoServer) -> bool:
+    """Install or upgrade the schema, and return whether it is new."""
+    try:
+        with connection_hint(server.dsn):
+            return _install.migrate(server.dsn).start == BASE
+    except (PgqError, psycopg.Error) as error:
+        if server.dsn not in ("", os.environ.get("PGQ_DSN")):
+            raise
+        # The user may have set the variables for other work, and expect a temporary server.
+        names = " and ".join(name for name in ("PGQ_DSN", *LIBPQ_VARIABLES) if os.environ.get(name))
+        fail(
+            f"{format_error(error).rstrip('.;')}. To use a temporary server, unset {names}.",
+            UNREACHABLE if is_unreachable(error) else FAILED,
+        )
+
+
+@contextmanager
+def _without_postgres_variables() -> Iterator[None]:
+    """Hide the settings for another server, such as PGOPTIONS, from the demo's connections."""
+    hidden = {name: os.environ.pop(name) for name in postgres_variables()}
+    try:
+        yield
+    finally:
+        os.environ.update(hidden)
 
 
 def _started(dsn: str, servers: list[Cluster]) -> DemoServer:
