@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Callable, Iterator
+import sys
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
@@ -34,10 +35,29 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("pgq_dsn", help=text, default="")
 
 
+# The newer `wrapper=True` would stop a project with an old pluggy from starting.
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef: pytest.FixtureDef[Any]) -> Generator[None, object, None]:
+    """Keep the migrations of pytest-django's parallel processes within the server's lock table."""
+    if (
+        fixturedef.argname == "django_db_setup"
+        # A project's own fixture may not use the server that the settings name at this point.
+        and fixturedef.func.__module__.startswith("pytest_django.")
+        and "PYTEST_XDIST_WORKER" in os.environ
+        and "pgq_sql.django" in sys.modules
+    ):
+        from pgq_sql.django._test_databases import room_for_migrations
+
+        with room_for_migrations():
+            yield
+    else:
+        yield
+
+
 @pytest.fixture(scope="session")
 def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
     """A connection string whose role may create databases. Override it to supply a server."""
-    from pgq_sql._db._launcher import installations
+    from pgq_sql._db._launcher import installations, unusable_installations
     from pgq_sql.testing import _servers
 
     dsn = _configured_dsn(request.config)
@@ -58,7 +78,7 @@ def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
         # A skip would hide that pytest-postgresql's server is broken.
         raise failure
     else:
-        pytest.skip(NO_SERVER)
+        pytest.skip(f"{NO_SERVER}\n{unusable_installations()}".strip())
 
 
 @pytest.fixture(scope="session")
@@ -73,10 +93,11 @@ def pgq_migrate() -> Callable[[str], object]:
 def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Iterator[str]:
     """The name of the database that test databases are cloned from. Do not connect to it."""
     from pgq_sql.testing import _servers
+    from pgq_sql.testing._install_slots import install_slot
 
     name = _servers.new_name("template")
     with _servers.database(pgq_server, name) as uri:
-        with _keeping_logs():
+        with install_slot(pgq_server), _keeping_logs():
             pgq_migrate(uri)
         yield name
 
