@@ -10,8 +10,9 @@ import pytest
 from pytest_postgresql.executors import NoopExecutor, PostgreSQLExecutor
 
 from support.fixtures import CHOICE
+from support.postgres import executors
 from support.postgres.executors import SHARED_SETTINGS, Source
-from support.postgres.servers import ROOT, Choice, embedded_bindir
+from support.postgres.servers import ROOT, Choice
 
 
 @pytest.mark.parametrize(
@@ -19,13 +20,14 @@ from support.postgres.servers import ROOT, Choice, embedded_bindir
     [
         (Choice(bindir=Path("installed")), 1000, Source.PROCESS),
         (Choice(bindir=Path("installed")), 0, Source.LAUNCHER),
-        (Choice(bindir=embedded_bindir()), 1000, Source.LAUNCHER),
+        (Choice(bindir=Path("embedded")), 1000, Source.LAUNCHER),
         (Choice(dsn=""), 1000, Source.RUNNING),
         (Choice(dsn="host=h"), 0, Source.RUNNING),
     ],
 )
 def test_source(choice, uid, source, monkeypatch):
     monkeypatch.setattr(os, "geteuid", lambda: uid)
+    monkeypatch.setattr(executors, "embedded_bindir", lambda: Path("embedded"))
     assert Source.of(choice) is source
 
 
