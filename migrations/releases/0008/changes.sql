@@ -19,3 +19,5 @@ Example:
   select pgq_sql.schema_version();
   -- 0008
 $comment$;
+
+comment on column queue_options.name is 'Name of the option. create_queue describes each one.';

@@ -3,7 +3,7 @@
 -- Locks:  as _worker_findings and _history_findings.
 -- Raises: nothing.
 -- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
---         finding needs a row in the manual and a test; see test_findings_listed.py.
+--         finding needs a row in docs/reference/findings.md, and a test.
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

@@ -8,6 +8,7 @@ from pgq_sql import Client, Job, Tree
 from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
 from pgq_sql._sql_interface._options import EnqueueOptions, OutboxOptions
 from pgq_sql.tasks import JobOptions
+from support.guards import assert_lists
 
 # Methods without a SQL function.
 CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shard", "shard_client"}
@@ -31,7 +32,9 @@ def methods():
 
 
 def test_every_function_is_a_method_and_the_reverse():
-    assert sorted(methods()) == sorted(FUNCTIONS.keys() - {"pause_queue_until"})
+    assert_lists(
+        "client/_async (then run `make sync`)", methods(), FUNCTIONS.keys() - {"pause_queue_until"}
+    )
 
 
 def test_arguments_have_the_same_names():

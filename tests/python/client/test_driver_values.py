@@ -15,6 +15,7 @@ from pgq_sql._db._records import as_records
 from pgq_sql._schema._install import migrate
 from pgq_sql._sql_interface._catalog import FUNCTIONS
 from support.client.drivers import DRIVERS, SPECIAL, open_psycopg, url
+from support.guards import assert_lists
 
 SECOND = timedelta(seconds=1)
 
@@ -67,7 +68,7 @@ VALUES = {
 
 def test_every_type_is_covered():
     kinds = {kind for function in FUNCTIONS.values() for kind in function.arguments.values()}
-    assert {kind.removesuffix("[]") for kind in kinds} == set(VALUES)
+    assert_lists("VALUES in this file", VALUES, {kind.removesuffix("[]") for kind in kinds})
 
 
 def test_arguments_arrive_as_from_psycopg(app, reference):

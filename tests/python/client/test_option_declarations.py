@@ -12,6 +12,7 @@ from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
 from pgq_sql._sql_interface._options import ItemOptions
 from pgq_sql.cli._commands.settings import SETTINGS
 from pgq_sql.cli._input import job_options
+from support.guards import assert_lists
 
 ROOT = Path(__file__).parents[3]
 
@@ -41,12 +42,6 @@ def annotations(function):
     return {name: parameters[name].annotation for name in parameters.keys() - {"self", "conn"}}
 
 
-def assert_declares(place, found, expected):
-    missing, extra = sorted(set(expected) - set(found)), sorted(set(found) - set(expected))
-    assert not missing, f"add {', '.join(missing)} to {place}"
-    assert not extra, f"{place} has {', '.join(extra)}; check _option_keys and run make sql"
-
-
 @pytest.mark.parametrize(
     ("name", "options"),
     [
@@ -62,7 +57,7 @@ def test_method_has_a_keyword_for_each_option(name, options):
     method = getattr(AsyncClient, name)
     found = annotations(method)
     keywords = found.keys() - FUNCTIONS[name].arguments.keys()
-    assert_declares(f"{name} in {method.__module__}", keywords, options - OMITTED[name])
+    assert_lists(f"{name} in {method.__module__}", keywords, options - OMITTED[name])
     of_enqueue = annotations(AsyncClient.enqueue)
     for keyword in keywords & of_enqueue.keys():
         assert found[keyword] == of_enqueue[keyword], f"{keyword} has another type in enqueue"
@@ -70,28 +65,40 @@ def test_method_has_a_keyword_for_each_option(name, options):
 
 def test_item_options_has_each_option():
     keys = ItemOptions.__annotations__.keys() - FUNCTIONS["enqueue"].arguments.keys()
-    assert_declares("ItemOptions in _sql_interface/_options.py", keys, JOB_KEYWORDS)
+    assert_lists("ItemOptions in _sql_interface/_options.py", keys, JOB_KEYWORDS)
 
 
 def test_schedule_has_a_field_for_each_option():
     expected = {*FUNCTIONS["schedule"].arguments, *JOB_KEYWORDS} - OMITTED["schedule"]
-    assert_declares("Schedule in worker/_options.py", annotations(Schedule), expected)
+    assert_lists("Schedule in worker/_options.py", annotations(Schedule), expected)
 
 
 def test_command_line_has_a_flag_for_each_option():
     expected = {*FUNCTIONS["enqueue"].arguments, *JOB_KEYWORDS} - {"queue", "payload", "options"}
-    assert_declares("JOB_OPTIONS in cli/_input/job_options.py", job_options.JOB_OPTIONS, expected)
+    assert_lists("JOB_OPTIONS in cli/_input/job_options.py", job_options.JOB_OPTIONS, expected)
 
 
 def test_command_line_has_a_flag_for_each_queue_setting():
     expected = annotations(AsyncClient.create_queue).keys() - {"queue", "options"}
-    assert_declares("SETTINGS in cli/_commands/settings.py", SETTINGS, expected)
+    assert_lists("SETTINGS in cli/_commands/settings.py", SETTINGS, expected)
 
 
-def test_comment_of_enqueue_describes_each_option():
-    text = (ROOT / "sql/functions/produce/enqueue.sql").read_text().split("$comment$")[1]
-    comment = parse("enqueue", list(FUNCTIONS["enqueue"].arguments), text)
-    assert_declares("the comment in enqueue.sql", comment.options, options_of("jobs"))
+@pytest.mark.parametrize(("name", "kind"), [("enqueue", "jobs"), ("create_queue", "queues")])
+def test_comment_describes_each_option(name, kind):
+    (source,) = ROOT.glob(f"sql/functions/*/{name}.sql")
+    text = source.read_text().split("$comment$")[1]
+    comment = parse(name, list(FUNCTIONS[name].arguments), text)
+    assert_lists(f"the comment in {source.name}", comment.options, options_of(kind))
+
+
+@pytest.mark.parametrize("name", sorted(options_of("queues")))
+def test_value_of_a_queue_option_is_checked(shared_client, name):
+    error = ""
+    try:
+        shared_client.create_queue(f"invalid_{name}", options={name: [[]]})
+    except InvalidArgument as invalid:
+        error = str(invalid)
+    assert name in error, f"check {name} in _check_queue_options"
 
 
 @pytest.mark.parametrize("name", sorted(options_of("jobs")))

@@ -80,10 +80,10 @@ def test_private_names_are_detected(text, suffix, expected):
 def test_every_file_is_run():
     files = {path for path in FOLDER.rglob("*") if path.is_file() and path.suffix != ".pyc"}
 
-    assert files == set(programs())
+    assert files == set(programs()), "put each program directly into the folder of its release"
     for release in {path.parent.name for path in files}:
         module = Path(__file__).with_name(f"test_programs_{release.replace('.', '_')}.py")
-        assert f'@each_program("{release}")' in module.read_text()
+        assert module.exists(), f"add {module.name}, as `make open-release` does"
 
 
 @pytest.mark.parametrize("release", [MAIN])

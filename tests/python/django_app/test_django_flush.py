@@ -1,6 +1,7 @@
 """`flush` knows every table of the schema."""
 
 from pgq_sql.django.management.commands.flush import JOB_TABLES
+from support.guards import assert_lists
 
 KEPT = """
     access_grant alembic_version import_id import_line lane mark queue queue_option
@@ -14,4 +15,8 @@ def test_each_table_is_either_emptied_or_kept(conn):
         where relnamespace = 'pgq_sql'::regnamespace and relkind in ('r', 'p')
           and not relispartition
     """)
-    assert {name for (name,) in tables} - set(JOB_TABLES) == set(KEPT)
+    assert_lists(
+        "JOB_TABLES in flush.py, or KEPT in this file",
+        KEPT,
+        {name for (name,) in tables} - set(JOB_TABLES),
+    )

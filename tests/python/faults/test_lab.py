@@ -10,6 +10,7 @@ from harness.load.pickup_patterns import Series
 from lab import page, promises, records
 from lab.__main__ import main, runnable_experiments
 from lab.experiments import EXPERIMENTS, crashes, pickup, soak
+from support.guards import assert_lists
 
 
 def test_the_page_is_current():
@@ -52,7 +53,9 @@ def test_an_unreached_claim_path_fails_an_experiment(monkeypatch, capsys):
 def test_the_experiments_require_every_claim_path_and_no_other():
     required = {path for one in EXPERIMENTS.values() for path in getattr(one, "CLAIM_PATHS", ())}
 
-    assert required == set(claim_paths.PATHS)
+    assert_lists(
+        "CLAIM_PATHS of an experiment in tests/lab/experiments", required, claim_paths.PATHS
+    )
 
 
 def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):

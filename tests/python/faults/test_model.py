@@ -5,6 +5,7 @@ import re
 import pytest
 
 from harness.oracles.spin import MODELS, cases, faults, missing, search
+from support.guards import assert_lists
 from support.postgres.servers import ROOT
 
 PAGE = (ROOT / "docs/explanation/model.md").read_text()
@@ -32,7 +33,11 @@ def test_model(case):
 def test_the_page_explains_each_fault():
     named = re.findall(r"^\| `([A-Z_]+)`", PAGE, re.MULTILINE)
 
-    assert sorted(named) == sorted(fault for model in MODELS for fault in faults(model))
+    assert_lists(
+        "the table of faults in docs/explanation/model.md",
+        named,
+        sorted(fault for model in MODELS for fault in faults(model)),
+    )
 
 
 def test_the_page_names_existing_steps_and_functions():

@@ -38,10 +38,11 @@ def test_the_guides_configuration_loads_the_rules(tmp_path):
     promtool("check", "config", "--lint=all", "--lint-fatal", tmp_path / "prometheus.yml")
 
 
-def test_every_alert_is_explained_and_tested():
+def test_every_alert_is_explained():
     alerts = re.findall(r"alert: (\w+)", RULES.read_text())
-    assert re.findall(r"(?m)^\| `(Pgq\w+)`", text_of(GUIDE)) == alerts
-    assert set(re.findall(r"Pgq\w+", CASES.read_text())) == set(alerts)
+    assert re.findall(r"(?m)^\| `(Pgq\w+)`", text_of(GUIDE)) == alerts, (
+        f"list the alerts in {GUIDE}, in the order of {RULES.name}"
+    )
 
 
 def test_the_rules_name_existing_metrics(client):

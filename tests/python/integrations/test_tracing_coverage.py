@@ -8,6 +8,7 @@ import pytest
 
 from pgq_sql import InvalidArgument, tracing
 from pgq_sql.tracing import TracedAsyncClient, TracedClient
+from support.guards import assert_lists
 from support.integrations.spans import attributes, carried, ids, links, recording
 
 CALLS = {
@@ -45,7 +46,9 @@ def producer(client, database):
 
 def test_every_function_that_creates_jobs_is_covered(as_role):
     creating = {name for (name,) in as_role("producer").execute(CREATING)}
-    assert creating == set(CALLS) | OUTBOX | UNTRACED | SIGNALS
+    assert_lists(
+        "CALLS or UNTRACED in this file", set(CALLS) | OUTBOX | UNTRACED | SIGNALS, creating
+    )
 
 
 @pytest.mark.parametrize("kind", [TracedClient, TracedAsyncClient])

@@ -37,12 +37,16 @@ def find_all(pattern, files):
 def test_each_point_is_defined_once_and_used():
     defined = find_all(r"-- test point: (.*)", "sql/functions/*/*.sql")
     used = find_all(r'\b(?:insert|replace)_at\(\s*"(.*?)"', "tests/**/*.py")
-    assert sorted(defined) == sorted(set(used))
+    assert sorted(defined) == sorted(set(used)), (
+        "give each point that a test uses one `-- test point:` comment, and delete the others"
+    )
 
 
 def test_each_replaced_function_exists():
     replaced = find_all(r'(?<![\w.])(?:redefine|wrap)\(\s*"(\w+)"', "tests/**/*.py")
-    assert set(replaced) <= {path.stem for path in ROOT.glob("sql/functions/*/*.sql")}
+    assert set(replaced) <= {path.stem for path in ROOT.glob("sql/functions/*/*.sql")}, (
+        "rename the function in the tests' calls of redefine and wrap"
+    )
 
 
 @pytest.mark.parametrize("name", LOAD_CHANGES)

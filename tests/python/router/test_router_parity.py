@@ -11,6 +11,7 @@ from pgq_sql import Client, VersionMismatch, router
 from pgq_sql.router import _catalog
 from pgq_sql.router._generate import generate
 from pgq_sql.router._routes import FUNCTIONS, VIEWS, Rejected
+from support.guards import assert_lists
 
 # Queues a, b and c are on shards 0, 1 and 2. @n is the id of the nth job that a call returned.
 # Jobs are added in shard order, so that both sides sort them alike.
@@ -257,13 +258,17 @@ def test_every_route_is_compared():
     routed = {name for name, route in FUNCTIONS.items() if not isinstance(route, Rejected)}
     compared = {re.match(r"\w+", call)[0] for call in CALLS}
     differ = {"doctor", "grant_access", "remote_subscriptions", "revoke_access", "shard_number"}
-    assert routed | VIEWS.keys() == compared | differ
+    assert_lists("the calls that this file compares", compared | differ, routed | VIEWS.keys())
 
 
 def test_every_public_function_and_view_has_a_route(conn):
     with conn.transaction():
         catalog = _catalog.read(conn, "pgq_sql")
-    assert {function.name for function in catalog.functions} == FUNCTIONS.keys()
-    assert catalog.views.keys() == VIEWS.keys()
+    assert_lists(
+        "FUNCTIONS in router/_routes.py",
+        FUNCTIONS.keys(),
+        {function.name for function in catalog.functions},
+    )
+    assert_lists("VIEWS in router/_routes.py", VIEWS.keys(), catalog.views.keys())
     with pytest.raises(VersionMismatch, match="no route for later"):
         generate(replace(catalog, views={"later": []}), "pgq_sql")

@@ -4,6 +4,7 @@ import psycopg
 import pytest
 from psycopg import sql
 
+from support.guards import assert_lists
 from support.schema.schema_lint import (
     RULES,
     SCHEMA,
@@ -139,7 +140,7 @@ def test_rule_catches(rule, violation, expected, installed):
 
 
 def test_every_rule_has_a_violation():
-    assert {rule for rule, _, _ in VIOLATIONS} == set(RULES)
+    assert_lists("VIOLATIONS in this file", {rule for rule, _, _ in VIOLATIONS}, RULES)
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ import psycopg
 import pytest
 from psycopg import sql
 
+from support.guards import assert_lists
 from support.postgres.sql import scalar
 from support.schema.cost import STOPPED_CLOCK, buffers
 from support.schema.injection import inject
@@ -334,7 +335,7 @@ def bounded_units(item, units):
 def test_every_public_function_has_a_row(databases):
     conn, _ = databases[0]
     public = scalar(conn, "select array_agg(name) from _interface() where kind = 'function'")
-    assert set(CALLS) == set(public)
+    assert_lists("CALLS in this file", CALLS, public)
 
 
 @pytest.mark.parametrize("function", CALLS)

@@ -8,6 +8,7 @@ from harness.lifecycle.cell import DAY, QUEUE, Cell, shards_with_clock
 from harness.lifecycle.features import FEATURES
 from harness.lifecycle.operations import OPERATIONS
 from pgq_sql import router
+from support.guards import assert_lists
 from support.postgres.cluster import new_shard
 
 # The other volatile public functions, except those that an observer may call.
@@ -179,7 +180,9 @@ def test_every_function_that_can_change_a_job_is_an_operation(conn):
           and not 'observer' = any (i.capabilities)"""
     listed = {name for row in OPERATIONS.values() for name in row.functions}
     listed |= {name for names in OTHER_FUNCTIONS.values() for name in names.split()}
-    assert {name for (name,) in conn.execute(query)} == listed
+    assert_lists(
+        "tests/harness/lifecycle/operations.py", listed, {name for (name,) in conn.execute(query)}
+    )
 
 
 @pytest.mark.parametrize(("function", "kind"), [("enqueue", "job"), ("create_queue", "queue")])
@@ -196,4 +199,8 @@ def test_every_argument_and_option_belongs_to_a_feature(conn, function, kind):
             *arguments.get("options", ()),
             *(feature.links if kind == "job" else ()),
         }
-    assert {name for (name,) in conn.execute(query)} == used
+    assert_lists(
+        "FEATURES in tests/harness/lifecycle/features.py",
+        used,
+        {name for (name,) in conn.execute(query)},
+    )

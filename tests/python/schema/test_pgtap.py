@@ -96,7 +96,9 @@ def test_fallback_defines_every_assertion_in_use(admin):
         " except select proname from pg_proc where pronamespace = 'tap'::regnamespace"
     )
     source = "".join(path.read_text() for path in pgtap.FILES)
-    assert not {name for (name,) in missing} & set(re.findall(r"(?<![.\w])(\w+)\(", source))
+    assert not {name for (name,) in missing} & set(re.findall(r"(?<![.\w])(\w+)\(", source)), (
+        f"define these in {pgtap.FALLBACK}"
+    )
 
 
 @pytest.mark.slow

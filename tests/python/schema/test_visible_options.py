@@ -71,7 +71,9 @@ def test_every_option_that_can_be_set_can_be_read(client, conn):
     keys = conn.execute("select name from pgq_sql._option_keys() where 'jobs' = any (applies_to)")
     settable = {name for (name,) in keys} | set(FUNCTIONS["enqueue"].arguments)
     readable = {*FUNCTIONS["get_job"].columns, *client.get_job_options(enqueue(client))}
-    assert settable - readable == {"options", *STORED_AS, *OF_THE_CALL}
+    assert settable - readable == {"options", *STORED_AS, *OF_THE_CALL}, (
+        "return the option from get_job_options, or list it in STORED_AS or OF_THE_CALL"
+    )
     assert not set(STORED_AS.values()) - readable - set(FUNCTIONS)
 
     options = OPTIONS | {"suspended": True, "attempt": 1, "last_error": "earlier"}

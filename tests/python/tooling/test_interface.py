@@ -14,6 +14,7 @@ from interface.routing import describe_router
 from interface.text import difference, incompatibilities, parse, render, snapshots
 from pgq_sql import cli, errors
 from pgq_sql._schema import _install
+from support.guards import assert_lists
 from support.schema.injection import inject, redefine, wrap
 
 SNAPSHOTS = snapshots()
@@ -46,7 +47,9 @@ def changed(old, new):
 
 def assert_kept(part, current):
     for version in SNAPSHOTS:
-        assert list(incompatibilities(released(part, version), current)) == [], version
+        assert list(incompatibilities(released(part, version), current)) == [], (
+            f"restore these parts of the interface of {version}"
+        )
     assert parse(render(current)) == current
 
 
@@ -93,14 +96,17 @@ def test_every_command_with_json_output_has_a_sample_run():
     }
     with_json = {name for name, lines in commands.items() if "flag --json = False" in lines}
     runs = [run.split() for run in (*outputs.RUNS, *outputs.PROCESS_RUNS, *outputs.ROUTER_RUNS)]
-    assert with_json == {
-        " ".join(run[:2]) if " ".join(run[:2]) in commands else run[0] for run in runs
-    }
+    assert_lists(
+        "RUNS in tools/interface/outputs.py",
+        {" ".join(run[:2]) if " ".join(run[:2]) in commands else run[0] for run in runs},
+        with_json,
+    )
 
 
+@pytest.mark.quick
 def test_the_default_of_every_queue_option_is_observed(conn):
     (names,) = conn.execute("select pgq_sql._queue_option_names()").fetchone()
-    assert set(names) == set(defaults.OPTIONS)
+    assert_lists("OPTIONS in tools/interface/defaults.py", defaults.OPTIONS, names)
 
 
 def test_first_snapshot_matches_schema_0001(empty_database, connect):
@@ -160,6 +166,7 @@ def test_changed_defaults_are_detected(conn):
             assert not set(old[f"queue {heading}"]) & set(new[f"queue {heading}"])
 
 
+@pytest.mark.slow
 def test_dashboard_changes_are_detected(database, monkeypatch):
     def reading(*names, status=200):
         def endpoint(request):
@@ -211,6 +218,7 @@ def test_missing_json_keys_are_detected(database, conn):
     assert list(incompatibilities(current, extended)) == []
 
 
+@pytest.mark.slow
 def test_router_changes_are_detected(cluster, connect):
     conn = connect(cluster.dsn)
     inject(

@@ -24,9 +24,9 @@ def test_the_reference_has_every_name() -> None:
             and issubclass(value, pgq_sql.PgqError)
             and value is not pgq_sql.PgqError
         ):
-            assert f"\n| {name} | " in TEXT
+            assert f"\n| {name} | " in TEXT, "run make reference"
         elif value is not pgq_sql.PgqError:
-            assert name in TITLES
+            assert name in TITLES, "run make reference"
     for module in MODULES:
         section = (FOLDER / f"{module.partition('.')[2].replace('.', '-')}.md").read_text()
         exports = "".join(re.findall(r"^The module exports .*", section, re.MULTILINE))
@@ -36,7 +36,9 @@ def test_the_reference_has_every_name() -> None:
 
 def test_the_reference_has_every_method_of_the_clients() -> None:
     methods = [name for name, _ in inspect.getmembers(pgq_sql.Client, inspect.isfunction)]
-    assert {name for name in methods if not name.startswith("_")} <= set(TITLES)
+    assert {name for name in methods if not name.startswith("_")} <= set(TITLES), (
+        "run make reference"
+    )
     assert {"enqueue", "claim", "create_queue", "get_job", "close"} <= set(methods)
 
 
@@ -52,4 +54,4 @@ def test_every_name_has_a_docstring(module: str) -> None:
             if isinstance(one, property | FunctionType)
             if not member.startswith("_") and not inspect.getdoc(getattr(value, member))
         ]
-    assert silent == []
+    assert silent == [], "give each of these a docstring"

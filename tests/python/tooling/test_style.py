@@ -200,7 +200,7 @@ def test_functions_call_only_their_own_folder_and_lower_layers():
         if following == "(" and home.get(word, path.parent.name) != path.parent.name
         if layer[home[word]] >= layer[path.parent.name]
     }
-    assert sorted(wrong) == []
+    assert sorted(wrong) == [], "move the called function to a lower layer; see sql/README.md"
 
 
 def test_session_settings_are_listed_and_reached_through_named_functions():
@@ -208,8 +208,12 @@ def test_session_settings_are_listed_and_reached_through_named_functions():
     names = set(re.findall(r"_setting_name\('(\w+?)_?'", "".join(users.values())))
     page = (ROOT / "docs/internals/session-settings.md").read_text()
 
-    assert [path.stem for path, text in users.items() if "\nlanguage sql\n" not in text] == []
-    assert sorted(re.findall(r"(?m)^\| `(\w+)`", page)) == sorted(names)
+    assert [path.stem for path, text in users.items() if "\nlanguage sql\n" not in text] == [], (
+        "read and write a setting only in a small SQL function that is named after it"
+    )
+    assert sorted(re.findall(r"(?m)^\| `(\w+)`", page)) == sorted(names), (
+        "list each setting once in docs/internals/session-settings.md"
+    )
 
 
 GOOD = """\

@@ -40,7 +40,7 @@ def test_the_counts_are_those_of_an_installation(conn):
 def test_other_pages_round_the_counts(page):
     counts = count(ROOT)
     size = f"about {round(counts.functions, -2)} functions and {round(counts.tables, -1)} tables"
-    assert size in (ROOT / page).read_text().lower()
+    assert size in (ROOT / page).read_text().lower(), f"write {size!r} in {page}"
 
 
 def test_a_new_table_needs_a_feature(root):

@@ -14,7 +14,9 @@ QUICK = "pytest.mark.quick"
 
 def test_the_listed_files_exist():
     listed = (*targets.QUICK, *targets.VERSIONED, *targets.PYTHON)
-    assert [path for path in listed if not (targets.TESTS / path).is_file()] == []
+    assert [path for path in listed if not (targets.TESTS / path).is_file()] == [], (
+        "correct these paths in tests/support/targets.py"
+    )
 
 
 @pytest.mark.parametrize(
