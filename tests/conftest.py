@@ -22,8 +22,9 @@ from pgq_sql import Client
 from pgq_sql.worker._runtime._timings import TIMINGS
 from pgq_sql.worker._services._sweeper import Sweeper
 from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load within a short timeout
-from support import targets
+from support import environment, targets
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
+from support.postgres import running_server
 from support.postgres.cluster import routed_cluster, server_with_plproxy
 from support.postgres.executors import Source, executor_for, login_of
 from support.postgres.proxy import Proxy
@@ -56,23 +57,27 @@ def pytest_addoption(parser):
     parser.addoption("--mutant", help="apply this mutation to the schema")
 
 
+@pytest.hookimpl(trylast=True)  # after pytest has chosen the colours of its own report
 def pytest_configure(config):
     # A shell starts background jobs with SIGINT ignored, and subprocesses would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
+    choice = config.stash[CHOICE] = _choice(config)
+    environment.isolate(temporary_server=choice.dsn is None)
+    if choice.dsn is None:
+        return
+    running_server.require_usable(choice.dsn)
+    # A test that runs pytest already holds the lock. The mutation runner would take a long wait for
+    # the lock for an effect of the mutant.
+    if "PYTEST_CURRENT_TEST" not in os.environ and config.getoption("--mutant") is None:
+        config.pluginmanager.register(SharedServer(choice.dsn))
+
+
+def _choice(config):
     try:
-        config.stash[CHOICE] = Choice.of(config.getoption("--pg"), os.environ)
+        return Choice.of(config.getoption("--pg"), os.environ)
     except FileNotFoundError as error:
         raise pytest.UsageError(str(error)) from error
-    if config.stash[CHOICE].dsn is None:
-        # Settings meant for another server must not affect the temporary one.
-        for name in list(os.environ):
-            if name == "PGQ_DSN" or (name.startswith("PG") and not name.startswith("PGQ_")):
-                del os.environ[name]
-    elif "PYTEST_CURRENT_TEST" not in os.environ and config.getoption("--mutant") is None:
-        # A test that runs pytest already holds the lock. The mutation runner would take a long
-        # wait for the lock for an effect of the mutant.
-        config.pluginmanager.register(SharedServer(config.stash[CHOICE].dsn))
 
 
 def _target(config):
@@ -125,10 +130,11 @@ def pytest_collection_modifyitems(config, items):
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers():
+def pytest_xdist_auto_num_workers(config):
     """Run two processes per core, because many tests wait on timers and locks."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return min(2 * (cores or 1), MAX_PROCESSES)
+    most = MAX_PROCESSES if _choice(config).dsn is None else running_server.MAX_PROCESSES
+    return min(2 * (cores or 1), most)
 
 
 def pytest_report_header(config):
@@ -227,7 +233,14 @@ def sweeps(no_sweeps, monkeypatch):
 @pytest.fixture(scope="session")
 def executor(request):
     """pytest-postgresql's object for the server under test."""
-    return executor_for(request, request.config.stash[CHOICE])
+    try:
+        return executor_for(request, request.config.stash[CHOICE])
+    except Exception:
+        # Most other tests would only repeat this error.
+        request.session.shouldfail = (
+            "the server did not start: see the captured output, or set PGQ_TEST_PG to another one"
+        )
+        raise
 
 
 @pytest.fixture(scope="session")
@@ -238,6 +251,7 @@ def server(request, executor):
         with server.admin() as server.control:
             yield server
         server.control = None
+        server.drop_templates()
         server.drop_role(server.owner)
 
 
@@ -272,6 +286,12 @@ def empty_database(server):
 def database(server, template):
     """The URI of a database with the schema, a fresh clone of the template."""
     yield from _temporary(server, template)
+
+
+@pytest.fixture
+def old_database(server, release):
+    """The URI of a database with the schema release that the test's parameter `release` names."""
+    yield from _temporary(server, server.template_of(release))
 
 
 def _temporary(server, template):

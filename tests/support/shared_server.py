@@ -28,10 +28,6 @@ class SharedServer:
 
     def __init__(self, dsn):
         self.dsn = dsn
-        try:
-            psycopg.connect(dsn).close()
-        except psycopg.Error as error:
-            raise pytest.UsageError(f"cannot connect to the server under test: {error}") from error
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item):

@@ -186,19 +186,16 @@ def changes(start: str, end: str) -> Iterator[str]:
     yield from prepare(start, end)
     if start == BASE != end:
         yield VERSION_TABLE
+    if start == BASE and end == resolve(HEAD):
+        # This takes half the time and text of a passage through all releases, and fewer locks.
+        yield _releases.direct_installation()
+        yield stamp(start, end)
+        return
     for step in _releases.steps(start, end):
         yield from step.statements
         yield stamp(step.start, step.end)
     if end == BASE:
         yield from remove()
-
-
-def script_changes(start: str, end: str) -> Iterable[str]:
-    """Like `changes`, but install the newest release directly, which halves a script's length."""
-    if start == BASE and end == resolve(HEAD):
-        direct = _releases.direct_installation()
-        return *prepare(start, end), VERSION_TABLE, direct, stamp(start, end)
-    return changes(start, end)
 
 
 def only_changes(release: str) -> Iterable[str]:
@@ -231,7 +228,7 @@ def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> I
     """Yield a whole migration for offline use. It rejects a schema that is not at `start`."""
     yield from prelude(schema)
     yield expect(start)
-    yield from script_changes(start, end)
+    yield from changes(start, end)
     yield from configure(storage, end)
     yield from postlude()
 

@@ -74,7 +74,7 @@ _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installe
 
 def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> str:
     """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
-    return _statement(schema, start, end, storage, _install.script_changes(start, end))
+    return _statement(schema, start, end, storage, _install.changes(start, end))
 
 
 def script_of_changes(schema: str, release: str) -> str:

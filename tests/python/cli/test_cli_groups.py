@@ -7,7 +7,6 @@ import psycopg
 import pytest
 
 from pgq_sql import UNLIMITED
-from pgq_sql._schema import _install
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 from support.postgres.servers import wait_until
 
@@ -107,9 +106,9 @@ def test_group_limits_of_a_queue(database):
     assert settings() == [1, None, None]
 
 
-def test_release_0002_names_the_release_that_is_needed(empty_database):
-    _install.migrate(empty_database, to="0002")
-    pgq(empty_database, "create", "q", "--group-limit", "2")
+@pytest.mark.parametrize("release", ["0002"])
+def test_release_0002_names_the_release_that_is_needed(old_database):
+    pgq(old_database, "create", "q", "--group-limit", "2")
     for command in ("list", "pause q k", "resume q k", "set-limits q k --rate-limit 1"):
-        assert "0003" in pgq(empty_database, "groups", *command.split(), fails=True).err, command
-    assert pgq_json(empty_database, "queues")[0]["group_limit"] == 2
+        assert "0003" in pgq(old_database, "groups", *command.split(), fails=True).err, command
+    assert pgq_json(old_database, "queues")[0]["group_limit"] == 2

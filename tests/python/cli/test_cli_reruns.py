@@ -8,7 +8,6 @@ import typer
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.cli import _command
 from pgq_sql.cli._commands import dead
 from pgq_sql.cli._operations import changes, reruns
@@ -162,13 +161,12 @@ def test_the_control_capability(database, client, role, operator, form, observer
 
 @pytest.mark.parametrize("release", ["0005", "0006"])
 @pytest.mark.parametrize("form", ["1 2 3", "q", "--newer-than 1h", "--letters dlq"])
-def test_earlier_schemas(empty_database, operator, release, form):
-    _install.migrate(empty_database, to=release)
-    with Client(empty_database) as client:
+def test_earlier_schemas(old_database, operator, release, form):
+    with Client(old_database) as client:
         client.create_queue("q")
         kill_three(client, form)
         operator.answers = [True]
-        pgq(empty_database, "redrive", *form.split())
+        pgq(old_database, "redrive", *form.split())
         assert (len(live(client)), len(operator.questions)) == (3, release >= "0006")
 
 
@@ -215,12 +213,12 @@ def test_a_large_preview_runs_in_batches(database, client, operator, dry_runs, m
 
 
 @pytest.mark.parametrize("form", ["q", "--letters dlq"])
-def test_no_preview_on_a_schema_without_follow_up_records(empty_database, operator, dry_runs, form):
-    _install.migrate(empty_database, to="0005")
-    with Client(empty_database) as client:
+@pytest.mark.parametrize("release", ["0005"])
+def test_no_preview_on_a_schema_without_follow_up_records(old_database, operator, dry_runs, form):
+    with Client(old_database) as client:
         client.create_queue("q")
         kill_three(client, form)
-        pgq(empty_database, "redrive", *form.split())
+        pgq(old_database, "redrive", *form.split())
         assert (len(live(client)), dry_runs) == (3, [])
 
 

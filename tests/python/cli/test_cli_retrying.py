@@ -82,9 +82,9 @@ def test_acting_on_a_group(database, command, outcome):
     }
 
 
-def test_an_older_schema_has_no_substates(empty_database):
-    dsn = empty_database
-    _install.migrate(dsn, to="0003")
+@pytest.mark.parametrize("release", ["0003"])
+def test_an_older_schema_has_no_substates(old_database):
+    dsn = old_database
     with Client(dsn) as client:
         client.create_queue("mails")
         fail(client, "boom")

@@ -2,7 +2,6 @@
 
 import pytest
 
-from pgq_sql._schema import _install
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 from support.install import install_methods
 
@@ -102,9 +101,9 @@ def test_run_fails_if_another_job_prevents_it(option, reason, database, client):
     assert (result.code, result.out) == (1, f'schedule "s" enqueued nothing: {reason}\n')
 
 
-def test_run_names_the_release_that_it_needs(empty_database):
-    _install.migrate(empty_database, to="0002")
-    assert "0003" in pgq(empty_database, "schedules", "run", "s", fails=True).err
+@pytest.mark.parametrize("release", ["0002"])
+def test_run_names_the_release_that_it_needs(old_database):
+    assert "0003" in pgq(old_database, "schedules", "run", "s", fails=True).err
 
 
 def test_errors(database, client):

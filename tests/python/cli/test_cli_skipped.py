@@ -7,7 +7,6 @@ import psycopg
 import pytest
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.cli._commands import dead
 from pgq_sql.cli._operations import changes
 from support.commands.cli import UNREACHABLE, pgq, pgq_json
@@ -132,12 +131,11 @@ def test_a_locked_tree_behind_an_orphan_fails_the_redrive(database, client):
 
 
 @pytest.mark.parametrize("release", ["0001", "0002"])
-def test_skipped_jobs_on_earlier_releases(empty_database, release):
-    _install.migrate(empty_database, to=release)
-    with Client(empty_database) as client:
+def test_skipped_jobs_on_earlier_releases(old_database):
+    with Client(old_database) as client:
         client.create_queue("q", max_attempts=1)
         (orphan,) = orphans(client, 1)
-    assert f"(parent ended): {orphan}" in pgq(empty_database, "redrive", "-q", "q").err
+    assert f"(parent ended): {orphan}" in pgq(old_database, "redrive", "-q", "q").err
 
 
 def test_locked_jobs_and_claimed_letters_are_named(database, client):

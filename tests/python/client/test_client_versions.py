@@ -9,7 +9,6 @@ import psycopg2
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, UnknownOption, VersionMismatch, Worker
-from pgq_sql._schema import _install
 from pgq_sql._schema._versions import PACKAGE
 from pgq_sql._sql_interface._catalog import OPTIONS
 from support.commands.cli import pgq
@@ -27,9 +26,9 @@ def simulate_next_release(conn, min_client):
 
 
 @pytest.fixture
-def oldest(empty_database):
-    _install.migrate(empty_database, to="0001")
-    return empty_database
+def oldest(server):
+    with server.database(server.template_of("0001")) as name:
+        yield server.dsn(name, server.owner)
 
 
 @pytest.fixture
@@ -45,11 +44,7 @@ def release(request):
 
 @pytest.fixture
 def supported(request, release):
-    if release == NEXT:
-        return request.getfixturevalue("newer")
-    dsn = request.getfixturevalue("empty_database")
-    _install.migrate(dsn, to=release)
-    return dsn
+    return request.getfixturevalue("newer" if release == NEXT else "old_database")
 
 
 def test_every_capability_can_check_a_newer_schema(newer, as_role):

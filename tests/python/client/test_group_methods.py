@@ -80,6 +80,7 @@ def test_release_0002(client, database):
     check_release_0002(client, "q")
 
 
+@pytest.mark.slow
 def test_router_whose_shards_have_release_0002(cluster, router_server):
     with Client(cluster.dsn) as client, router_server.database() as name:
         client.create_queue("limited")

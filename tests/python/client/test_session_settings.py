@@ -121,13 +121,15 @@ def by_default(shared_database):
 
 
 @pytest.mark.parametrize("name", SETTINGS)
-def test_one_setting(shared_database, by_default, name):
+def test_one_setting(server, shared_database, by_default, name):
+    if name not in server.accepted(SETTINGS):
+        pytest.skip("this version cannot change the setting")
     assert run(open_psycopg, shared_database, {name: SETTINGS[name]}) == by_default
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
-def test_all_settings_through_another_driver(shared_database, by_default, driver):
-    assert run(DRIVERS[driver], shared_database, SETTINGS) == by_default
+def test_all_settings_through_another_driver(server, shared_database, by_default, driver):
+    assert run(DRIVERS[driver], shared_database, server.accepted(SETTINGS)) == by_default
 
 
 def test_the_clients_own_connections(database):

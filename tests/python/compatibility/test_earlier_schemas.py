@@ -32,7 +32,7 @@ from pgq_sql import (
     testing,
     words,
 )
-from pgq_sql._schema import _install, _releases
+from pgq_sql._schema import _releases
 from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
 from pgq_sql.tasks import Failure, Tasks
 from pgq_sql.web import create_app
@@ -308,6 +308,15 @@ FEATURES = {
 }
 
 
+def reset_queue_option(name):
+    return lambda c: c.alter_queue("mails", options={name: None})
+
+
+for name, option in OPTIONS.items():
+    if "queues" in option.applies_to and option.release > OLDEST:
+        FEATURES.setdefault(option.release, {})[f"queue option {name}"] = reset_queue_option(name)
+
+
 @pytest.fixture(scope="module")
 def client_on(server):
     """Opens a client of a new database at the given release, and binds the tasks to it."""
@@ -358,11 +367,16 @@ def assert_refused(row, client, needed):
 @pytest.mark.parametrize(
     ("needed", "name"), [(release, name) for release, rows in FEATURES.items() for name in rows]
 )
-def test_a_feature_gives_the_same_answer_or_is_refused(server, client_on, shared, needed, name):
+@pytest.mark.parametrize("releases", ["nearest", pytest.param("all", marks=pytest.mark.slow)])
+def test_a_feature_gives_the_same_answer_or_is_refused(
+    server, client_on, shared, needed, name, releases
+):
+    """CI tries the last release without the feature, and the first one with it."""
+    nearest = [one for one in EARLIER if one in (_releases.before(needed), needed)]
     row = FEATURES[needed][name]
     with client_on(NEWEST) as client:
         expected = row(client)
-    for release in EARLIER:
+    for release in nearest if releases == "nearest" else EARLIER:
         if release >= needed:
             with client_on(release) as client:
                 assert row(client) == expected, release
@@ -377,7 +391,7 @@ def test_every_new_function_and_option_has_a_row():
         for name, added in (*FUNCTIONS.items(), *OPTIONS.items())
         if added.release > OLDEST and name not in " ".join(FEATURES.get(added.release, ())).split()
     ]
-    assert not missing
+    assert not missing, "add a row for each of these to FEATURES in this file"
 
 
 def test_every_new_value_step_option_and_command_has_a_row():
@@ -392,25 +406,25 @@ def test_every_new_value_step_option_and_command_has_a_row():
         added |= set(names) - set(" ".join(old[f"python pgq_sql.{entry}"]).split())
     assert not added - {
         word for rows in FEATURES.values() for name in rows for word in name.split()
-    }
+    }, "add a row for each of these to FEATURES in this file"
 
 
 @pytest.mark.parametrize("name", ["fail_step", "on_failure of a task", "pause_queue_until"])
-def test_an_import_names_the_release_that_its_data_needs(client_on, empty_database, name):
+@pytest.mark.parametrize("release", ["0004"])
+def test_an_import_names_the_release_that_its_data_needs(client_on, old_database, name):
     with client_on("0005") as source:
         FEATURES["0005"][name](source)
         lines = list(source.export_jobs())
-    _install.migrate(empty_database, to="0004")
-    with Client(empty_database) as target:
+    with Client(old_database) as target:
         assert_refused(lambda c: c.import_jobs(lines), target, "0005")
 
 
-def test_an_import_of_a_retry_state_names_its_release(client_on, empty_database):
+@pytest.mark.parametrize("release", ["0006"])
+def test_an_import_of_a_retry_state_names_its_release(client_on, old_database):
     with client_on("0007") as source:
         FEATURES["0007"]["save_retry_state"](source)
         lines = list(source.export_jobs())
-    _install.migrate(empty_database, to="0006")
-    with Client(empty_database) as target:
+    with Client(old_database) as target:
         assert_refused(lambda c: c.import_jobs(lines), target, "0007")
 
 

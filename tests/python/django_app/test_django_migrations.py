@@ -41,7 +41,9 @@ def new_project(tmp_path, empty_database):
 
 def test_every_release_has_one_migration():
     files = resources.files("pgq_sql.django").joinpath("migrations").iterdir()
-    assert sorted(file.name[:4] for file in files if file.name[0].isdigit()) == RELEASES
+    assert sorted(file.name[:4] for file in files if file.name[0].isdigit()) == RELEASES, (
+        "give each release one file in pgq_sql/django/migrations, as `make open-release` does"
+    )
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])

@@ -19,7 +19,7 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
 from support.install.programs import require
-from support.install.releases import MAIN, tree, versions
+from support.install.releases import MAIN, SCHEMAS, tree, versions
 from support.postgres.servers import ROOT, wait_until
 from support.schema.injection import inject, redefine, wrap
 
@@ -30,8 +30,9 @@ FOREVER = 600  # seconds; longer than any test
 
 
 def earlier_fastapi(path):
-    """Return the releases with a plain consumer. test_fastapi_guide.py runs the current example."""
-    return [one for one in versions(f"examples/fastapi/{path}", since="0.2") if one != MAIN]
+    """Return the releases with a plain consumer. test_fastapi_guide.py runs the later examples."""
+    differing = versions(f"examples/fastapi/{path}", since="0.2")
+    return [one for one in differing if one != MAIN and SCHEMAS[one] < "0007"]
 
 
 @pytest.fixture(

@@ -13,6 +13,7 @@ import pytest
 from httpx2 import post
 
 from support.commands.console import until_ctrl_c
+from support.install.releases import tree, versions
 from support.pages import files_of, session, shows, write_files
 from support.postgres.servers import ROOT, wait_until
 
@@ -94,3 +95,9 @@ def test_the_whole_page(project, empty_database):
     with psycopg.connect(empty_database) as conn:
         assert conn.execute("select receipt from orders").fetchall() == [("sent",)] * 2
         assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("report",)]
+
+
+@pytest.mark.parametrize("written_for", versions("examples/fastapi", since="0.7")[1:])
+def test_the_example_of_an_earlier_release_passes_its_tests(project, written_for):
+    shutil.copytree(tree(written_for) / "examples/fastapi", project, dirs_exist_ok=True)
+    run("pytest")

@@ -13,7 +13,7 @@ import pytest
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, alembic, pgq, run
 from support.install.releases import tree
-from support.install.upgrade import OLDER, PREVIOUS, value
+from support.install.upgrade import OLDER, PREVIOUS, previous_in_ci, value
 from support.pages import code
 from support.postgres import servers
 from support.schema import catalog
@@ -91,27 +91,25 @@ needs_psql = pytest.mark.skipif(not servers.psql(), reason="psql is not installe
 
 
 @needs_psql
-@pytest.mark.parametrize("start", OLDER)
-def test_psql_upgrade(empty_database, tmp_path, start):
-    pgq(empty_database, "migrate", "--to", start)
+@pytest.mark.parametrize("release", previous_in_ci())
+def test_psql_upgrade(old_database, tmp_path):
     generated, check, _ = psql_commands()
     with pytest.raises(AssertionError):
-        follow([check], empty_database, tmp_path)
-    follow([*generated, check], empty_database, tmp_path)
-    assert installed_release(empty_database) == NEWEST
+        follow([check], old_database, tmp_path)
+    follow([*generated, check], old_database, tmp_path)
+    assert installed_release(old_database) == NEWEST
 
 
 @needs_psql
-@pytest.mark.parametrize("start", OLDER)
-def test_psql_upgrade_without_python(empty_database, released_files, start):
-    pgq(empty_database, "migrate", "--to", start)
+@pytest.mark.parametrize("release", OLDER)
+def test_psql_upgrade_without_python(old_database, released_files, release):
     _, check, plain = psql_commands()
-    if start < "0003":
-        with pytest.raises(AssertionError, match=f"schema pgq_sql is at {start}"):
-            follow(plain, empty_database, released_files)
+    if release < "0003":
+        with pytest.raises(AssertionError, match=f"schema pgq_sql is at {release}"):
+            follow(plain, old_database, released_files)
     else:
-        follow([*plain, check], empty_database, released_files)
-    assert installed_release(empty_database) == (start if start < "0003" else NEWEST)
+        follow([*plain, check], old_database, released_files)
+    assert installed_release(old_database) == (release if release < "0003" else NEWEST)
 
 
 @needs_psql

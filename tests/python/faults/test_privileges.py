@@ -91,11 +91,11 @@ SETTINGS = {
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_settings_of_a_session_change_nothing(conn, role):
-    worker = role()
-    for name, value in SETTINGS.items():
+def test_settings_of_a_session_change_nothing(server, conn, role):
+    worker, settings = role(), server.accepted(SETTINGS)
+    for name, value in settings.items():
         conn.execute("select set_config(%s, %s, false)", [name, value])
-    options = " ".join(f"-c {name}={value.replace(' ', '')}" for name, value in SETTINGS.items())
+    options = " ".join(f"-c {name}={value.replace(' ', '')}" for name, value in settings.items())
     before = populate(conn, login(worker)[0])
     assert_queues_work(conn, make_conninfo(worker, options=options), before)
     assert scalar(conn, "select outcome from enqueue('q', headers => '{}')") == "inserted"

@@ -39,6 +39,7 @@ def test_downgrade_is_rejected_while_the_progress_lacks_the_count(conn, progress
         "ack(1, 1)",
     ],
 )
+@pytest.mark.sample(2)
 def test_downgrade_deletes_a_state_that_no_live_job_needs(conn, call):
     conn.execute("select save_retry_state(1, 1, 2, '1', 'error')")
     conn.execute(f"select {call}")

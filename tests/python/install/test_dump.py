@@ -13,10 +13,10 @@ import psycopg
 import pytest
 
 from pgq_sql._db._launcher import installations
-from pgq_sql._schema import _install, _releases
+from pgq_sql._schema import _releases
 from support.fixtures import CHOICE
 from support.install import plain_sql
-from support.install.install_methods import INSTALL_METHODS
+from support.install.install_methods import INSTALL_METHODS, alembic
 from support.install.restore import (
     assert_queues_work,
     copy,
@@ -26,7 +26,7 @@ from support.install.restore import (
     programs,
     same_rows,
 )
-from support.install.upgrade import OLDER, PREVIOUS, installed, migrate
+from support.install.upgrade import OLDER, PREVIOUS, installed, migrate, previous_in_ci
 from support.postgres.servers import Choice
 from support.postgres.sql import scalar
 from support.schema.catalog import read
@@ -134,7 +134,7 @@ def test_the_checks_detect_lost_data(
         assert_queues_work(conn, worker, before)
 
 
-@pytest.mark.parametrize("start", [OLDER[0], PREVIOUS])
+@pytest.mark.parametrize("start", previous_in_ci([OLDER[0], PREVIOUS]))
 def test_an_upgraded_schema_dumps_like_a_new_one(
     start: str,
     server: Server,
@@ -178,12 +178,13 @@ def test_the_file_of_changes_dumps_like_a_new_installation(server, conn, databas
         assert dump_entries(dsn, bindir) == dump_entries(database, bindir)
 
 
-@pytest.mark.parametrize("method", ["pgq sql", "plain SQL"])
+@pytest.mark.parametrize("method", ["pgq migrate", "pgq sql", "plain SQL"])
+@pytest.mark.one_version
 def test_a_script_installs_what_the_releases_do(method, server, empty_database, bindir, tmp_path):
-    """A script creates the current definitions directly, while `migrate` runs every release."""
+    """A script creates the current definitions directly, while Alembic runs every release."""
     INSTALL_METHODS[method].up(empty_database, "pgq_sql", tmp_path)
     with server.database() as name:
-        _install.migrate(migrated := server.dsn(name, server.owner))
+        alembic(migrated := server.dsn(name, server.owner), "upgrade", "head")
         assert dump_entries(empty_database, bindir) == dump_entries(migrated, bindir)
 
 

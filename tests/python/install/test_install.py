@@ -38,7 +38,7 @@ def empty(empty_database: str) -> Iterator[Connection]:
 
 
 @every_method
-@pytest.mark.sample(3)
+@pytest.mark.sample(5)
 def test_install_and_remove_under_any_schema_name(
     method: InstallMethod, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
 ) -> None:
@@ -50,6 +50,7 @@ def test_install_and_remove_under_any_schema_name(
     assert catalog.leftovers(empty) == {}
 
 
+@pytest.mark.one_version
 def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate")
     pgq(empty_database, "migrate", "--schema", "Jobs")
@@ -69,6 +70,7 @@ def test_alembic_installs_and_removes_the_schema(
     assert catalog.leftovers(empty) == {}
 
 
+@pytest.mark.one_version
 def test_alembic_takes_over_from_psql(database: str, conn: Connection) -> None:
     before = catalog.read(conn)
     assert NEWEST in alembic(database, "current").out
@@ -78,6 +80,7 @@ def test_alembic_takes_over_from_psql(database: str, conn: Connection) -> None:
     assert catalog.leftovers(conn) == {}
 
 
+@pytest.mark.one_version
 def test_an_application_takes_over_from_psql(
     database: str, conn: Connection, tmp_path: Path
 ) -> None:
@@ -112,6 +115,7 @@ def test_install_into_an_existing_empty_schema(empty_database: str, empty: Conne
     assert catalog.read(empty)["version_table"] == [NEWEST]
 
 
+@pytest.mark.one_version
 def test_removal_keeps_other_objects(database: str, conn: Connection) -> None:
     conn.execute("create table pgq_sql.theirs (id int)")
     pgq(database, "migrate", "--downgrade", "--to", "base")
@@ -129,6 +133,7 @@ def test_removal_fails_if_other_objects_depend_on_the_queue(
     assert catalog.read(conn) == before
 
 
+@pytest.mark.one_version
 def test_removal_revokes_grants(server: Server, database: str, conn: Connection) -> None:
     name, _ = server.create_role()
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [name])

@@ -160,12 +160,8 @@ def test_a_server_that_is_too_old(empty_database: str, monkeypatch: pytest.Monke
 def test_a_failure_in_the_middle_leaves_nothing(
     empty_database: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    sound = _releases.upgrade
-    monkeypatch.setattr(
-        _releases,
-        "upgrade",
-        lambda release, **how: [*sound(release, **how), f"select 1 / ({NEWEST} - {release});"],
-    )
+    # This statement follows the creation of all objects.
+    monkeypatch.setattr(_install, "stamp", lambda *_: "select 1 / 0;")
     with pytest.raises(psycopg.errors.DivisionByZero):
         _install.migrate(empty_database)
     with psycopg.connect(empty_database) as conn:

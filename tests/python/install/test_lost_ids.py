@@ -8,7 +8,7 @@ import pytest
 from pgq_sql._schema._install import migrate
 from support.fixtures import CHOICE
 from support.install import restore
-from support.install.upgrade import OLDER
+from support.install.upgrade import previous_in_ci
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine
 
@@ -29,12 +29,10 @@ def test_a_new_installation(conn, connect):
     assert_later_sessions_skip_the_catalog(conn, connect())
 
 
-@pytest.mark.parametrize("release", OLDER)
-@pytest.mark.sample(2)
-def test_an_upgraded_installation(empty_database, connect, release):
-    migrate(empty_database, to=release)
-    migrate(empty_database)
-    assert_later_sessions_skip_the_catalog(connect(empty_database), connect(empty_database))
+@pytest.mark.parametrize("release", previous_in_ci(also="0001"))
+def test_an_upgraded_installation(old_database, connect):
+    migrate(old_database)
+    assert_later_sessions_skip_the_catalog(connect(old_database), connect(old_database))
 
 
 def test_a_restored_installation(pytestconfig, database, empty_database, conn, connect):

@@ -7,7 +7,7 @@ from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
 from support.install.install_methods import NEWEST, alembic, pgq, psql, run
 from support.install.restore import assert_queues_work, login, populate, programs, same_rows
-from support.install.upgrade import OLDER
+from support.install.upgrade import OLDER, previous_in_ci
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 TRUNCATE_ALL = """
@@ -129,8 +129,7 @@ def test_schema_only_restore(repair, target, empty_database, database, dump):
     assert _install.installed(target) == NEWEST
 
 
-@pytest.mark.parametrize("release", [*OLDER, NEWEST])
-@pytest.mark.sample(3)
+@pytest.mark.parametrize("release", previous_in_ci([*OLDER, NEWEST]))
 def test_capabilities_survive_truncating_all_tables(release, database, conn, as_role):
     _install.migrate(database, to=release, downgrade=True)
     granted = {(as_role(capability).info.user, capability) for capability in CAPABILITIES}

@@ -40,6 +40,7 @@ def test_script(empty_database):
 
 
 @pytest.mark.parametrize("schema", ["pgq_sql", "Ada's Jobs"])
+@pytest.mark.sample(2)
 def test_upgrade_and_downgrade(empty_database, schema):
     migrate(empty_database, schema=schema, to="0005")
     before = comment(empty_database, schema)

@@ -243,6 +243,7 @@ class TestDoctor:
         assert findings(conn) == []
         assert application(conn) == before
 
+    @pytest.mark.slow
     def test_the_declaration_survives_migrations(self, empty_database, empty):
         empty.execute("create schema pgq_sql")
         declare_shared(empty)

@@ -10,7 +10,7 @@ from pgq_sql._schema import _install
 from support.install import plain_sql
 from support.install.install_methods import INSTALL_METHODS, NEWEST, psql
 from support.install.shared_schema import add_application, application
-from support.install.upgrade import OLDER, PREVIOUS, column, value
+from support.install.upgrade import OLDER, PREVIOUS, column, previous_in_ci, value
 from support.integrations.django_project import Project
 from support.postgres.servers import ROOT
 
@@ -71,7 +71,7 @@ def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
 
 
 @pytest.mark.parametrize("name", INSTALL_METHODS)
-@pytest.mark.sample(3)
+@pytest.mark.sample(10)
 def test_a_removal_keeps_an_empty_schema_that_is_declared_as_shared(
     name, empty_database, conn, tmp_path
 ):
@@ -90,16 +90,14 @@ def test_installation_and_removal_with_django(empty_database, conn, role, tmp_pa
     assert application(conn) == before
 
 
-# The step of CI's sample is prime to the number of releases, so it covers each route and release.
-@pytest.mark.sample(5)
-@pytest.mark.parametrize("start", OLDER)
+@pytest.mark.parametrize("release", previous_in_ci())
 @pytest.mark.parametrize("route", UPGRADES)
-def test_upgrade(route, start, empty_database, conn, role, tmp_path):
-    _install.migrate(empty_database, to=start)
-    before = add_application(conn, role)
-    UPGRADES[route](empty_database, start, NEWEST, tmp_path)
-    assert application(conn) == before
-    assert_healthy(conn)
+def test_upgrade(route, release, old_database, tmp_path):
+    with psycopg.connect(old_database, autocommit=True) as conn:
+        before = add_application(conn, "pg_monitor")
+        UPGRADES[route](old_database, release, NEWEST, tmp_path)
+        assert application(conn) == before
+        assert_healthy(conn)
 
 
 def test_upgrade_with_the_file_of_changes(empty_database, conn, role):
@@ -127,6 +125,7 @@ def test_migrations_that_end_at_earlier_releases(route, empty_database, conn, ro
 
 
 @pytest.mark.parametrize("start", ["0003", "0004", "0005"])
+@pytest.mark.slow
 def test_a_frozen_file_revokes_privileges_as_the_guide_warns(start, empty_database, conn, role):
     _install.migrate(empty_database, to=start)
     conn.execute(f"create table pgq_sql.orders (); grant insert on pgq_sql.orders to {role}")

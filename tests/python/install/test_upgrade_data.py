@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,8 +17,8 @@ from support.install.upgrade import (
     PREVIOUS,
     Connection,
     column,
-    installed,
     migrate,
+    previous_in_ci,
     release_cases,
     value,
 )
@@ -37,7 +37,7 @@ def every_method(runs_in_ci):
     cases = []
     for release, (migration, name) in product(OLDER, METHODS.items()):
         marks = [] if runs_in_ci(name, release) else [pytest.mark.slow]
-        if (name, release) != ("pgq migrate", OLDER[0]):
+        if (name, release) != ("pgq migrate", PREVIOUS):
             marks.append(pytest.mark.one_version)
         cases.append(pytest.param(migration, release, id=f"{release}-{name}", marks=marks))
     return pytest.mark.parametrize(("method", "older"), cases, indirect=["older"], scope="module")
@@ -83,7 +83,7 @@ VIEWS = (
 )
 
 
-@pytest.fixture(scope="module", params=release_cases(*OLDER))
+@pytest.fixture(scope="module", params=previous_in_ci())
 def older(request) -> str:
     """The release at which a test's database starts."""
     return request.param
@@ -93,9 +93,8 @@ from_0001 = pytest.mark.parametrize("older", ["0001"], indirect=True)
 
 
 @pytest.fixture(scope="module")
-def template(server: Server, older: str) -> Iterator[str]:
-    with installed(server, older) as name:
-        yield name
+def template(server: Server, older: str) -> str:
+    return server.template_of(older)
 
 
 @pytest.fixture(scope="module")
@@ -184,7 +183,7 @@ def finish_jobs(roles: dict[str, Connection]) -> None:
     assert admin.execute("select * from doctor()").fetchall() == []
 
 
-@every_method(lambda name, _: name == "pgq migrate")
+@every_method(lambda name, release: name == "pgq migrate" and release in (OLDER[0], PREVIOUS))
 def test_upgrade_downgrade_and_upgrade_preserve_data(
     method: Callable[[str, str, str, Path], object],
     older: str,
@@ -204,8 +203,7 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
     finish_jobs(roles)
 
 
-@every_method(lambda name, release: name == "pgq migrate" or release == PREVIOUS)
-@pytest.mark.sample(2)
+@every_method(lambda _, release: release == PREVIOUS)
 def test_every_method_gives_the_catalog_of_a_direct_installation(
     method, older, fresh_catalog, database, conn, tmp_path
 ):
@@ -217,6 +215,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
 
 
 @pytest.mark.quick
+@pytest.mark.parametrize("older", release_cases(*OLDER), indirect=True)
 def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
     roles = create_roles(as_role)
     populate(conn)
@@ -224,7 +223,6 @@ def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None
     finish_jobs(roles)
 
 
-@pytest.mark.sample(2)
 def test_jobs_of_the_new_release_finish_after_a_downgrade(
     older: str, conn: Connection, as_role: AsRole
 ) -> None:
@@ -239,6 +237,7 @@ def test_jobs_of_the_new_release_finish_after_a_downgrade(
 
 
 @from_0001
+@pytest.mark.one_version
 def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:
     released = "select schedule('old', 'q', '0 9 1,31 * 5-7', timezone => 'Etc/GMT+05')"
     conn.execute("select create_queue('q')")
@@ -258,6 +257,7 @@ def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:
 
 
 @from_0001
+@pytest.mark.one_version
 def test_no_schedule_prevents_removing_the_schema(conn: Connection) -> None:
     migrate(conn)
     conn.execute("select create_queue('q'), schedule('last', 'q', '0 0 L * *')")
@@ -287,6 +287,7 @@ def without_skipped(conn, fresh, start):
 
 
 @from_0001
+@pytest.mark.one_version
 def test_each_upgrade_drops_the_functions_that_the_one_before_it_kept(conn, fresh_catalog):
     for release in (*OLDER[1:], NEWEST):
         migrate(conn, release)
@@ -302,6 +303,7 @@ def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalo
     assert conn.execute("select * from doctor()").fetchall() == []
 
 
+@pytest.mark.one_version
 def test_upgrade_records_the_capabilities_of_a_role_without_a_row(conn, as_role):
     name = as_role("worker").info.user
     conn.execute("delete from access_grant")
@@ -313,6 +315,7 @@ def test_upgrade_records_the_capabilities_of_a_role_without_a_row(conn, as_role)
 
 
 @from_0001
+@pytest.mark.one_version
 def test_the_interface_names_the_first_release_of_each_object(conn):
     migrate(conn)
     first = {}
@@ -324,6 +327,7 @@ def test_the_interface_names_the_first_release_of_each_object(conn):
     assert sorted(rows) == sorted((*key, release) for key, release in first.items())
 
 
+@pytest.mark.one_version
 def test_empty_catalog_equals_a_fresh_one(
     older: str, conn: Connection, fresh_catalog: catalog.Catalog
 ) -> None:

@@ -24,6 +24,7 @@ from support.install.upgrade import (
     column,
     installed,
     migrate,
+    previous_in_ci,
     release_cases,
     script,
     value,
@@ -213,7 +214,7 @@ def test_open_consumer_adds_a_child_before_and_acks_after(end: str, ack, session
     assert value(conn, "select state from get_job(2)") == "waiting"
 
 
-@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
+@pytest.mark.parametrize("start", ["0006", NEWEST], indirect=True)
 def test_open_consumer_with_failures_and_crashes_does_not_block_the_migration(end, session, conn):
     conn.execute("select create_queue('short', max_attempts => 9, visibility_timeout => '1 ms')")
     conn.execute("select enqueue('short')")
@@ -402,7 +403,7 @@ def test_prepared_statements_succeed_after_the_migration(
     assert returns_rows() == before
 
 
-@pytest.mark.parametrize("start", [*OLDER, NEWEST], indirect=True)
+@pytest.mark.parametrize("start", previous_in_ci([*OLDER, NEWEST]), indirect=True)
 def test_migration_keeps_every_function_that_running_calls_need(end: str, conn: Connection) -> None:
     """The OID must also stay the same, because a running statement refers to it."""
     query = """

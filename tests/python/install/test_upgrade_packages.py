@@ -2,25 +2,25 @@
 
 import json
 import os
-import subprocess
 import sys
 
 import pytest
 
-from bench.harness.baseline import COMMITS, extract_old_package
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql._sql_interface._catalog import FUNCTIONS
 from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
 from support.install.install_methods import NEWEST, run
-from support.install.upgrade import OLDER
+from support.install.releases import tree
+from support.install.upgrade import OLDER, previous_in_ci
 from support.integrations import task_values
 from support.postgres.cluster import new_shard
 from support.schema import catalog
 
 # Package 0.1 rejects a newer schema when a worker or a command starts.
 CHECKS_MIN_CLIENT = OLDER[1:]
+HAS_TASKS = OLDER[1:]
 
 # The first job upgrades the schema with the current package, while the old worker is running.
 PROGRAM = """
@@ -62,14 +62,9 @@ print(json.dumps(describe(received, set_fields=False)))
 
 
 @pytest.fixture(scope="module")
-def package(release, tmp_path_factory):
+def package(release):
     """The folder in which Python imports the package of `release`."""
-    try:
-        return extract_old_package(tmp_path_factory.mktemp("package"), release)
-    except (FileNotFoundError, subprocess.CalledProcessError):
-        if os.environ.get("PGQ_TEST_HISTORY") == "required":
-            raise
-        pytest.skip(f"the Git history does not have commit {COMMITS[release]}")
+    return tree(f"0.{int(release)}") / "python"
 
 
 def old_pgq(package, dsn, *arguments, fails=False):
@@ -77,7 +72,7 @@ def old_pgq(package, dsn, *arguments, fails=False):
     return done.err if fails else done.out
 
 
-@pytest.mark.parametrize("release", OLDER, scope="module")
+@pytest.mark.parametrize("release", previous_in_ci(also=OLDER[0]), scope="module")
 def test_client_and_worker_continue_after_an_upgrade(release, package, empty_database):
     assert f"to {release}" in old_pgq(package, empty_database, "migrate")
     run(sys.executable, "-c", PROGRAM, dsn=empty_database, cwd=package)
@@ -86,7 +81,7 @@ def test_client_and_worker_continue_after_an_upgrade(release, package, empty_dat
         assert [job.payload for job in client.list_jobs(state="dead")] == ["fails"]
 
 
-@pytest.mark.parametrize("release", CHECKS_MIN_CLIENT, scope="module")
+@pytest.mark.parametrize("release", previous_in_ci(CHECKS_MIN_CLIENT, also="0002"), scope="module")
 def test_worker_and_commands_start_on_the_newest_schema(package, database, conn):
     before = catalog.read(conn)
     assert f"is at {NEWEST}: nothing to do" in old_pgq(package, database, "migrate")
@@ -99,7 +94,7 @@ def test_worker_and_commands_start_on_the_newest_schema(package, database, conn)
     assert json.loads(old_pgq(package, database, "doctor", "--json")) == []
 
 
-@pytest.mark.parametrize("release", CHECKS_MIN_CLIENT, scope="module")
+@pytest.mark.parametrize("release", previous_in_ci(CHECKS_MIN_CLIENT), scope="module")
 def test_router_forwards_to_upgraded_shards(
     release, package, router_server, server, template, empty_database
 ):
@@ -124,7 +119,7 @@ def test_router_forwards_to_upgraded_shards(
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
 
 
-@pytest.mark.parametrize("release", OLDER[1:], scope="module")  # package 0.1 has no tasks
+@pytest.mark.parametrize("release", previous_in_ci(HAS_TASKS), scope="module")
 def test_worker_runs_the_tasks_of_the_current_package(package, database, client):
     tasks = Tasks(client)
     # Package 0.2 rejects a Decimal that equals a float of the same argument, also in its own jobs.

@@ -164,8 +164,9 @@ def reason(recipe, caller, task, mode):
     return None
 
 
-@pytest.mark.parametrize("caller", CALLERS)
 @pytest.mark.parametrize("recipe", ["conn", "default connection", "flask"])
+@pytest.mark.parametrize("caller", CALLERS)
+@pytest.mark.sample(2)  # which has each recipe and each caller
 def test_sessions(client, engine, caplog, recipe, caller):
     caplog.set_level(logging.INFO, "pgq_sql.testing")
     unexplained = []

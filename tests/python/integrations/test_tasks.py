@@ -19,7 +19,6 @@ from psycopg_pool import ConnectionPool
 from pydantic import BaseModel, Field, HttpUrl, SecretStr
 
 from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, PgqError, ResultNotKept
-from pgq_sql._schema import _install
 from pgq_sql.tasks import JobOptions, Tasks, async_current_job, current_job
 from pgq_sql.testing import assert_enqueued, assert_not_enqueued, async_drain, drain, enqueued
 from support.postgres.servers import wait_until
@@ -206,9 +205,9 @@ def test_tasks_accept_every_option_of_enqueue():
     assert JobOptions.__annotations__.keys() == names
 
 
-def test_schema_0001_runs_tasks_but_has_no_results(empty_database):
-    _install.migrate(empty_database, to="0001")
-    with Client(empty_database) as client:
+@pytest.mark.parametrize("release", ["0001"])
+def test_schema_0001_runs_tasks_but_has_no_results(old_database):
+    with Client(old_database) as client:
         client.create_queue("q")
         tasks = Tasks(client)
         task = echo(tasks, int | None)

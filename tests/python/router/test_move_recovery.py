@@ -245,6 +245,7 @@ def test_lost_connection_undoes_the_move_or_names_the_command(cluster, monkeypat
     assert (state(cluster, 1), state(cluster, 2)[1]) == (COMPLETE, [False])
 
 
+@pytest.mark.slow
 def test_expired_lease_uses_its_attempt_to_and_from_release_0002(cluster):
     downgrade(cluster, 1)
     cluster.place("q", 1, max_attempts=1)

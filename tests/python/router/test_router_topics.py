@@ -87,6 +87,7 @@ def test_the_hint_repairs_the_subscriptions(cluster, front):
     }
 
 
+@pytest.mark.slow
 def test_router_of_release_0002_warns_and_still_publishes(cluster, front, router_server):
     for dsn in cluster.shards:
         migrate(dsn, to="0002", downgrade=True)

@@ -107,13 +107,15 @@ def test_payload_too_deep_for_a_dead_letter(admin):
 
 
 @pytest.mark.parametrize(
-    "setting", ["standard_conforming_strings = off", "quote_all_identifiers = on"]
+    ("name", "value"), [("standard_conforming_strings", "off"), ("quote_all_identifiers", "on")]
 )
-def test_session_settings_have_no_effect(conn, setting):
+def test_session_settings_have_no_effect(server, conn, name, value):
+    if not server.accepted({name: value}):
+        pytest.skip("this version cannot change the setting")
     conn.execute("select pgq_sql.create_queue('q', keep_done => '1 day')")
     conn.execute("select pgq_sql.enqueue('q')")
     conn.execute("update pgq_sql.job set keep_done = '-2 days'; select pgq_sql.pop('q')")
-    conn.execute(f"set {setting}".encode())
+    conn.execute(f"set {name} = {value}".encode())
     dropped = "select count from pgq_sql.sweep() where task = 'history'"
     assert scalar(conn, dropped) == 1
     assert conn.execute("select * from pgq_sql.doctor()").fetchall() == []

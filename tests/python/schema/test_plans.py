@@ -649,6 +649,7 @@ def test_claims_skip_finished_jobs(admin, connect):
     assert sorted(pages)[1] < MAX_PAGES
 
 
+@pytest.mark.slow
 def test_detects_missing_planner_settings(admin):
     functions = {"claim", "ack_many", "heartbeat_many"}
     for function in ("_claim_jobs", "ack_many", "heartbeat_many"):

@@ -146,9 +146,9 @@ def test_a_batch_of_dead_letters_in_locked_trees_warns(client, connect, warnings
 
 
 @pytest.mark.parametrize("release", ["0001", "0002", "0003", "0004", "0005", "0006"])
-def test_orphans_of_an_earlier_release_are_passed_over(empty_database, release):
-    _install.migrate(empty_database, to=release)
-    with Client(empty_database) as client:
+@pytest.mark.sample(5)
+def test_orphans_of_an_earlier_release_are_passed_over(old_database):
+    with Client(old_database) as client:
         client.create_queue("parents")
         client.create_queue("q")
         client.enqueue("q", parent_id=client.enqueue("parents").job_id)
@@ -156,5 +156,5 @@ def test_orphans_of_an_earlier_release_are_passed_over(empty_database, release):
         for job in client.claim("q", "w", n=2):
             client.dead_letter(job.job_id, job.token)
         end_parent(client)
-        _install.migrate(empty_database)
+        _install.migrate(old_database)
         assert redrive(client, 1) == [later]

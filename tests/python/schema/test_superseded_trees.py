@@ -149,12 +149,12 @@ def test_a_tree_stays_superseded_after_an_import(client, empty_database):
         assert list(change(target, "redrive").values()) == ["parent ended"]
 
 
-def test_a_tree_that_release_0005_has_superseded_stays_dead(empty_database):
-    _install.migrate(empty_database, to="0005")
-    with Client(empty_database) as client:
+@pytest.mark.parametrize("release", ["0005"])
+def test_a_tree_that_release_0005_has_superseded_stays_dead(old_database):
+    with Client(old_database) as client:
         client.create_queue("q")
         ids = superseded(client)
-        _install.migrate(empty_database)
+        _install.migrate(old_database)
         assert client.restore_job(ids["b"]) == "duplicate"
         assert change(client, "redrive") == {ids["a"]: "parent ended"}
 

@@ -50,11 +50,11 @@ def test_no_warning_while_sweeps_catch_up(conn, unfinished):
     assert len(findings(conn)) == 1
 
 
-def test_history_of_the_first_release(empty_database):
-    migrate(empty_database, to="0001")
-    with psycopg.connect(empty_database, autocommit=True) as conn:
+@pytest.mark.parametrize("release", ["0001"])
+def test_history_of_the_first_release(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
         finish_job(conn, "1 day")
-        migrate(empty_database)
+        migrate(old_database)
         assert findings(conn) == []
         set_clock(conn, "2090-01-01 12:00")
         assert len(findings(conn)) == 1

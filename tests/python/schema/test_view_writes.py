@@ -93,7 +93,9 @@ def test_every_writable_view_and_column_is_listed(conn):
         from pg_class c
         where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind = 'v'
           and pg_relation_is_updatable(c.oid, true) <> 0""")
-    assert {view: set(columns) for view, columns in found} == WRITABLE
+    assert {view: set(columns) for view, columns in found} == WRITABLE, (
+        "update WRITABLE in this file"
+    )
 
 
 def test_update_equals_a_call_of_schedule(conn):
@@ -214,9 +216,9 @@ def test_only_a_grant_of_the_owner_allows_an_update(conn, as_role):
     assert scalar(editor, pause) is None
 
 
-def test_migrations_with_a_view_of_the_application(empty_database):
-    migrate(empty_database, to="0005")
-    with psycopg.connect(empty_database, autocommit=True) as conn:
+@pytest.mark.parametrize("release", ["0005"])
+def test_migrations_with_a_view_of_the_application(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
         conn.execute(SETUP)
         conn.execute("""
             create schema app; create view app.plans as table schedules;
@@ -224,16 +226,16 @@ def test_migrations_with_a_view_of_the_application(empty_database):
             select schedule('off', 'a', '@yearly');
             update app.plans set paused = not paused where name <> 's';
             update app.plans set cron = '* * * * *' where name = 's'""")
-        migrate(empty_database)
+        migrate(old_database)
         # The functions complete the edits that had no effect.
         assert scalar(conn, "select pause_schedule('off') and resume_schedule('on')")
         conn.execute("select schedule('s', 'a', '* * * * *')")
         assert scalar(conn, "select next_run_at < now() + '2 min' from app.plans where name = 's'")
         consistent = "select bool_and(paused = (next_run_at is null)) from app.plans"
         assert scalar(conn, consistent)
-        migrate(empty_database, to="0005", downgrade=True)
+        migrate(old_database, to="0005", downgrade=True)
         assert conn.execute("update app.plans set priority = 1").rowcount == 3
-        migrate(empty_database)
+        migrate(old_database)
         conn.execute("update app.plans set paused = not paused")
         assert scalar(conn, consistent)
 

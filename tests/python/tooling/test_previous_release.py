@@ -129,6 +129,7 @@ def root(tmp_path):
     return folder
 
 
+@pytest.mark.slow
 def test_a_break_in_the_schema_is_found(root, tmp_path, capsys):
     with (root / "sql/pgq_sql.sql").open("a") as schema:
         schema.write("alter function pgq_sql.pop rename to take;")
@@ -143,6 +144,7 @@ def test_a_break_in_the_schema_is_found(root, tmp_path, capsys):
     ]
 
 
+@pytest.mark.slow
 def test_the_run_is_refused_if_python_imports_another_package(root, capsys):
     (root / "python").unlink()
     (root / "python/pgq_sql").mkdir(parents=True)

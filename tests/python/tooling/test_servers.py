@@ -6,6 +6,7 @@ import psycopg
 import pytest
 
 from support.fixtures import dbname_of, no_session_left
+from support.postgres.running_server import require_usable
 from support.postgres.servers import Choice, embedded_bindir, wait_for_lock, wait_until
 
 
@@ -35,6 +36,12 @@ def test_choice_of_programs(tmp_path):
     assert Choice.of("embedded", {"PGQ_TEST_PG": "15"}).bindir == embedded_bindir()
     with pytest.raises(FileNotFoundError, match="no PostgreSQL server programs in"):
         Choice.of(str(tmp_path / "nothing"), {})
+
+
+def test_an_unsuitable_server_stops_the_run(database, monkeypatch):
+    monkeypatch.setenv("PGQ_DSN", database)
+    with pytest.raises(pytest.UsageError, match=r"(?s)not a superuser.*unset PGQ_DSN"):
+        require_usable(database)
 
 
 def test_wait_until_times_out():

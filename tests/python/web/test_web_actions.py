@@ -11,7 +11,6 @@ from starlette.routing import Route
 from starlette.testclient import TestClient
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._routes import ACTIONS, ROUTES
 from support.integrations.web import submit
@@ -225,9 +224,9 @@ def test_run_a_schedule(web, client, conn):
     assert [client.run_schedule("keyed").outcome for _ in range(2)] == ["inserted", "existing"]
 
 
-def test_release_0002_is_offered_only_what_it_can_do(empty_database):
-    _install.migrate(empty_database, to="0002")
-    with Client(empty_database) as client, opened(empty_database) as web:
+@pytest.mark.parametrize("release", ["0002"])
+def test_release_0002_is_offered_only_what_it_can_do(old_database):
+    with Client(old_database) as client, opened(old_database) as web:
         client.create_queue("q")
         client.enqueue("q", parent_id=client.enqueue("q").job_id)
         client.schedule("s", "q", cron="0 0 29 2 *")

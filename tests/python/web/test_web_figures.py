@@ -8,7 +8,6 @@ import pytest
 from playwright.sync_api import expect
 from starlette.testclient import TestClient
 
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
 from support.commands.cli import pgq, pgq_json
@@ -181,17 +180,17 @@ def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):
         assert client.count_matching({"error_pattern": f"refused: {{'{text}': #}}"}) == count
 
 
-def test_counts_are_bounded_without_estimates(empty_database):
-    _install.migrate(empty_database, to="0004")
-    with psycopg.connect(empty_database, autocommit=True) as conn:
+@pytest.mark.parametrize("release", ["0004"])
+def test_counts_are_bounded_without_estimates(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
         conn.execute("select pgq_sql.create_queue('q'), pgq_sql.create_queue('small')")
         add(conn, "q", 6000, "send")
         add(conn, "small", 3, "send")
-    with TestClient(create_app(empty_database, auth=lambda _: True)) as web:
+    with TestClient(create_app(old_database, auth=lambda _: True)) as web:
         for path in ("/", "/queues", "/tasks", "/jobs?queue=q", "/jobs?task=send"):
             page = web.get(path).text
             assert "1,000+" in page or "task=" in path, path
             assert not re.search(r"6,00\d|~[1-9]", page), path
         small = web.get("/jobs?queue=small&task=send").text
         assert not re.findall(r"[ >][\d,]+\+.{30}|~\d.{30}", small)
-    assert [row["ready"] for row in pgq_json(empty_database, "stats")] == [6000, 3]
+    assert [row["ready"] for row in pgq_json(old_database, "stats")] == [6000, 3]

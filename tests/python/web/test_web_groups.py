@@ -10,7 +10,6 @@ from psycopg.conninfo import conninfo_to_dict
 from starlette.testclient import TestClient
 
 from pgq_sql import UNLIMITED, Client
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._groups._groups import LISTED
 from support.integrations.web import submit
@@ -133,9 +132,9 @@ def test_an_observer_sees_groups_but_no_controls(client, conn, role):
         assert "badge blocked" in web.get("/queue?name=q").text
 
 
-def test_release_0002_can_only_unblock(empty_database):
-    _install.migrate(empty_database, to="0002")
-    with Client(empty_database) as client, opened(empty_database) as web:
+@pytest.mark.parametrize("release", ["0002"])
+def test_release_0002_can_only_unblock(old_database):
+    with Client(old_database) as client, opened(old_database) as web:
         client.create_queue("q")
         block(client, KEY)
         for path in ("/queue?name=q", f"/group?{GROUP}", "/jobs/2"):

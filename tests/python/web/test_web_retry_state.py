@@ -84,9 +84,8 @@ def test_role_without_the_function(client, conn, role):
 
 
 @pytest.mark.parametrize("release", ["0002", "0006"])
-def test_earlier_schema(empty_database, release):
-    pgq(empty_database, "migrate", "--to", release, fails=False)
-    with Client(empty_database) as client:
+def test_earlier_schema(old_database):
+    with Client(old_database) as client:
         client.create_queue("q")
         client.enqueue("q")
-    assert_no_retry_state(empty_database)
+    assert_no_retry_state(old_database)

@@ -8,7 +8,6 @@ import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql import Client, InvalidArgument, UnknownOption
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
 from support.integrations.web import all_pages, submit
@@ -52,10 +51,10 @@ def test_find_similar_selects_exactly_the_jobs_of_its_row(web, client):
     assert all_pages(web, "/jobs") == [6, 5, 4, 3]
 
 
-def test_release_0002_lists_the_oldest_first_and_offers_no_inexact_selection(empty_database):
-    _install.migrate(empty_database, to="0002")
-    app = create_app(empty_database, auth=lambda _: True)
-    with Client(empty_database) as client, TestClient(app) as web:
+@pytest.mark.parametrize("release", ["0002"])
+def test_release_0002_lists_the_oldest_first_and_offers_no_inexact_selection(old_database):
+    app = create_app(old_database, auth=lambda _: True)
+    with Client(old_database) as client, TestClient(app) as web:
         client.create_queue("q")
         ids = [kill(client, "broken") for _ in range(2)]
         assert all_pages(web, "/jobs") == ids

@@ -3,6 +3,7 @@
 import json
 from datetime import datetime, timedelta
 
+import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql import Client
@@ -11,24 +12,24 @@ from pgq_sql.web import create_app
 from support.commands.cli import pgq
 
 
-def test_only_a_claim_after_the_upgrade_has_a_start(empty_database):
+@pytest.mark.parametrize("release", ["0002"])
+def test_only_a_claim_after_the_upgrade_has_a_start(old_database):
     def shown(job_id):
-        with TestClient(create_app(empty_database, auth=lambda _: True)) as web:
+        with TestClient(create_app(old_database, auth=lambda _: True)) as web:
             page = web.get(f"/jobs/{job_id}")
         assert page.status_code == 200
-        value = json.loads(pgq(empty_database, "job", str(job_id), "--json").out)["started_at"]
+        value = json.loads(pgq(old_database, "job", str(job_id), "--json").out)["started_at"]
         assert (">started<" in page.text.lower()) == (value is not None)
         return value and datetime.fromisoformat(value)
 
-    _install.migrate(empty_database, to="0002")
-    with Client(empty_database) as client:
+    with Client(old_database) as client:
         client.create_queue("q", visibility_timeout=timedelta(hours=1))
         client.enqueue("q")
         (old,) = client.claim("q", "w")
         client.heartbeat(old.job_id, old.token)
         assert shown(old.job_id) is None
 
-        _install.migrate(empty_database)
+        _install.migrate(old_database)
         assert shown(old.job_id) is None
         client.enqueue("q")
         (new,) = client.claim("q", "w", visibility_timeout=timedelta(days=1))

@@ -6,7 +6,6 @@ import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 from support.integrations.web import submit
@@ -113,14 +112,13 @@ def test_the_page_reopens_a_step(database, client, job):
 
 
 @pytest.mark.parametrize("release", ["0003", "0004"])
-def test_older_releases_show_steps_without_failures(empty_database, release):
-    _install.migrate(empty_database, to=release)
-    with Client(empty_database) as client:
+def test_older_releases_show_steps_without_failures(old_database, release):
+    with Client(old_database) as client:
         client.create_queue("q")
         client.enqueue("q")
         client.signal(1, "paid")
-    with opened(empty_database) as web:
+    with opened(old_database) as web:
         assert "<b>paid</b>" in web.get("/jobs/1").text
         assert "requires schema release 0005" in web.get(REOPEN).text
-    assert pgq_json(empty_database, "job", "1")["step_failures"] == []
-    assert "pgq migrate" in pgq(empty_database, "reopen", "1", "ship", fails=True).err
+    assert pgq_json(old_database, "job", "1")["step_failures"] == []
+    assert "pgq migrate" in pgq(old_database, "reopen", "1", "ship", fails=True).err

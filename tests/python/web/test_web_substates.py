@@ -9,7 +9,6 @@ from playwright.sync_api import expect
 from starlette.testclient import TestClient
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from support.integrations.web import all_pages, submit
 
@@ -94,10 +93,10 @@ def test_the_main_action_of_a_waiting_job_sends_its_signal(page, url, client):
         assert client.get_job(job_id).state == "ready"
 
 
-def test_release_0003_has_no_substates(empty_database):
-    _install.migrate(empty_database, to="0003")
-    app = create_app(empty_database, auth=lambda _: True)
-    with Client(empty_database) as client, TestClient(app) as web:
+@pytest.mark.parametrize("release", ["0003"])
+def test_release_0003_has_no_substates(old_database):
+    app = create_app(old_database, auth=lambda _: True)
+    with Client(old_database) as client, TestClient(app) as web:
         client.create_queue("q")
         client.enqueue("q")
         for path in ("/", "/queue?name=q", "/jobs?q=queue:q", "/jobs/1"):

@@ -7,7 +7,6 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import BatchConsumer, Client, Worker
-from pgq_sql._schema import _install
 from pgq_sql.tasks import Tasks
 from pgq_sql.worker._core._session import OwnSession
 from support.commands.cli import pgq, pgq_json
@@ -113,11 +112,10 @@ def test_worker_capability_suffices(client, role):
 
 
 @pytest.mark.parametrize("release", ["0002", "0003"])
-def test_older_schema_receives_the_counts_of_the_queue(empty_database, release):
-    _install.migrate(empty_database, to=release)
-    with Client(empty_database) as client:
+def test_older_schema_receives_the_counts_of_the_queue(old_database):
+    with Client(old_database) as client:
         client.create_queue("q")
         enqueue(client, "a", "b")
         Worker(client, {"q": repr}).run(until_idle=True)
         assert client.queue_series("q", step=timedelta(hours=1))[0].completed == 2
-    assert "0004" in pgq(empty_database, "tasks", fails=True).err
+    assert "0004" in pgq(old_database, "tasks", fails=True).err

@@ -1,4 +1,4 @@
-"""Runs `python -m MODULE` in a fork of a process that has already imported the libraries.
+"""Runs a Python program in a fork of a process that has already imported the libraries.
 
 The command has its own environment, streams and exit code, without a second of start-up time.
 """
@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from functools import cache
 from multiprocessing import forkserver
 from pathlib import Path
+from types import ModuleType
 from unittest.mock import patch
 
 CONTEXT = multiprocessing.get_context("forkserver")
@@ -31,6 +32,7 @@ def _start_fork_server():
 def start_module(module, arguments, folder, *, text="", cwd, env):
     """Yield the command's process, and kill it afterwards if it still runs.
 
+    `module` is a name as for `python -m`, the `Path` of a script, or "-c" before a line of code.
     Its streams are the files stdin, stdout and stderr in `folder`.
     """
     streams = [Path(folder, name) for name in ("stdin", "stdout", "stderr")]
@@ -47,13 +49,16 @@ def start_module(module, arguments, folder, *, text="", cwd, env):
         process.close()
 
 
-def run_module(module, arguments, *, text, cwd, env):
-    """Return the command's exit code, standard output and standard error."""
+def run_module(module, arguments, *, text, cwd, env, timeout=None):
+    """Return the command's exit code, standard output and standard error.
+
+    The exit code is None if the command had to be killed after `timeout` seconds.
+    """
     with (
         tempfile.TemporaryDirectory() as folder,
         start_module(module, arguments, folder, text=text or "", cwd=cwd, env=env) as process,
     ):
-        process.join()
+        process.join(timeout)
         out, err = (Path(folder, name).read_text("utf-8") for name in ("stdout", "stderr"))
         return process.exitcode, out, err
 
@@ -65,6 +70,15 @@ def _main(module, arguments, streams, cwd, env):
     os.chdir(cwd)
     os.environ.clear()
     os.environ.update(env)
-    warnings.simplefilter("error")
-    sys.argv = [module, *arguments]
-    runpy.run_module(module, run_name="__main__", alter_sys=True)
+    sys.argv = [str(module), *arguments]
+    if isinstance(module, Path):
+        sys.path.insert(0, str(module.parent))
+        runpy.run_path(str(module), run_name="__main__")
+    elif module == "-c":
+        # As with `python -c`, the main module has no file that a child process would import.
+        sys.path.insert(0, str(cwd))
+        main = sys.modules["__main__"] = ModuleType("__main__")
+        exec(sys.argv.pop(1), vars(main))
+    else:
+        warnings.simplefilter("error")
+        runpy.run_module(module, run_name="__main__", alter_sys=True)

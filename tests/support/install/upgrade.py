@@ -33,6 +33,14 @@ def release_cases(first, *others):
     return [first, *(pytest.param(release, marks=pytest.mark.one_version) for release in others)]
 
 
+def previous_in_ci(releases=OLDER, *, also=None):
+    """Return test parameters for releases. Of those before the previous one, CI has only `also`."""
+    return [
+        pytest.param(one, marks=pytest.mark.slow if one < PREVIOUS and one != also else ())
+        for one in releases
+    ]
+
+
 @cache
 def script(start: str, end: str) -> bytes:
     """Return the output of `pgq sql` without its final COMMIT."""
@@ -50,9 +58,8 @@ def migrate(conn: Connection, end: str = NEWEST) -> None:
 @contextmanager
 def installed(server: Server, release: str, setup: str = "") -> Iterator[str]:
     """Create a database at `release`, run `setup` in it, and yield its name."""
-    with server.database(prefix="pgq_template") as name:
+    with server.database(server.template_of(release), prefix="pgq_template") as name:
         with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
-            migrate(conn, release)
             conn.execute(f"set search_path = pgq_sql; {setup}".encode())
         yield name
 

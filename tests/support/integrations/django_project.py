@@ -7,7 +7,10 @@ from textwrap import dedent
 
 from psycopg.conninfo import conninfo_to_dict
 
+from support.commands.forked import run_module
 from support.worker.resources import WAIT_TIMEOUT
+
+TIMEOUT = 4 * WAIT_TIMEOUT
 
 MANAGE = """
 import os
@@ -57,25 +60,41 @@ class Project:
             opened.write(dedent(text))
 
     def python(self, *arguments, status=0, env=()):
-        """Run Python in the project, check its exit status and return the completed process."""
-        inherited = {name: value for name, value in os.environ.items() if name != "PGQ_DSN"}
+        """Run a new interpreter in the project, check its exit status and return the process."""
         done = subprocess.run(
             [sys.executable, *arguments],
             cwd=self.folder,
-            env=inherited | dict(env),
+            env=_environment(env),
             capture_output=True,
             text=True,
-            timeout=4 * WAIT_TIMEOUT,
+            timeout=TIMEOUT,
             check=False,
         )
         assert done.returncode == status, done.stdout + done.stderr
         return done
 
     def manage(self, *arguments, **options):
-        """Run manage.py; see `python`."""
-        return self.python("manage.py", *arguments, **options)
+        """Run manage.py; see `_forked`."""
+        return self._forked(self.folder / "manage.py", *arguments, **options)
 
     def script(self, text, **options):
-        """Run code after Django is set up; see `python`."""
+        """Run code after Django is set up; see `_forked`."""
         code = "import django; django.setup()\n" + dedent(text)
-        return self.python("-c", code, env={"DJANGO_SETTINGS_MODULE": "settings"}, **options)
+        return self._forked("-c", code, env={"DJANGO_SETTINGS_MODULE": "settings"}, **options)
+
+    def _forked(self, program, *arguments, status=0, env=()):
+        """Like `python`, but the libraries are already imported, and no exit handler runs."""
+        code, out, err = run_module(
+            program,
+            arguments,
+            text=None,
+            cwd=self.folder,
+            env=_environment(env),
+            timeout=TIMEOUT,
+        )
+        assert code == status, out + err
+        return subprocess.CompletedProcess([program, *arguments], code, out, err)
+
+
+def _environment(extra):
+    return {name: value for name, value in os.environ.items() if name != "PGQ_DSN"} | dict(extra)
