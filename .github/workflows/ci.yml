@@ -10,9 +10,27 @@ permissions:
   contents: read
 
 jobs:
-  ci:
+  stages:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "names=$(.ci/run --list | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: stages
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
     container:
       image: debian:12
       # The tests wait for killed processes to disappear, which needs an init process. PostgreSQL
@@ -31,11 +49,13 @@ jobs:
         with:
           fetch-depth: 0 # The tests install the released packages from their commits.
           persist-credentials: false
-      # With micromamba, .ci/run also tests on conda-forge's PostgreSQL 18 and Python 3.14.
+      # .ci/run takes PostgreSQL 18, Python 3.14 and actionlint from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           generate-run-shell: false
           micromamba-binary-path: /usr/local/bin/micromamba
           post-cleanup: none
-      - run: .ci/run
+      - run: .ci/run "$STAGE"
+        env:
+          STAGE: ${{ matrix.stage }}
