@@ -6,7 +6,7 @@ release, which is the newest folder of migrations/releases.
 The first release is generated whole. A later release has a hand-written up.sql and down.sql, and a
 generated changes.sql with the functions, views and comments that differ from the release before it.
 The file for psql installs the sources directly and gives the same schema as the releases.
-The package has no sources, so it gets the current tables as tables.sql, for its own scripts.
+The package has no sources, so it gets the current tables as tables.sql, for new installations.
 """
 
 from __future__ import annotations

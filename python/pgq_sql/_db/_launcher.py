@@ -133,9 +133,7 @@ class Cluster:
         self.data = data.resolve() if data else self.directory / "data"
         self._started = False
         self._watchdog = ExitStack()
-        # The variables are meant for another server. An invalid PGPORT would stop this one.
-        foreign = postgres_variables()
-        self._environment = {name: text for name, text in os.environ.items() if name not in foreign}
+        self._environment = dict(os.environ)
         try:
             self._make_programs_readable()
             if not (exists and self._is_running()):
@@ -285,7 +283,7 @@ def _examine(bindir: Path) -> Installation:
     reported = run_as(None, bindir, bindir / "postgres", "--version")
     version = re.search(r"\) (\d+)", reported)
     if not version or int(version[1]) < MIN_MAJOR:
-        raise LaunchError(f'"{bindir}" has {reported}')
+        raise LaunchError(f'"{bindir}" has an unsupported version: {reported}')
     account = _server_account()
     # The wheel's programs are copied if the account cannot reach them.
     if bindir != embedded_bindir() and not _can_enter(account, bindir):

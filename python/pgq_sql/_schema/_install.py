@@ -187,7 +187,7 @@ def changes(start: str, end: str) -> Iterator[str]:
     if start == BASE != end:
         yield VERSION_TABLE
     if start == BASE and end == resolve(HEAD):
-        # This takes half the time and text of a passage through all releases, and fewer locks.
+        # Running every release in turn would give the same schema, with more time and more locks.
         yield _releases.direct_installation()
         yield stamp(start, end)
         return

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -106,6 +107,22 @@ def test_removes_the_server_it_started(demo, monkeypatch):
     monkeypatch.setenv("PGOPTIONS", "-c role=of_another_server")
     dsn = json.loads(demo("--json").out)["dsn"]
     assert not Path(conninfo_to_dict(dsn)["host"]).exists()
+
+
+def test_a_data_directory_may_require_a_password(monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", "secret")
+    for name in _launcher.LIBPQ_VARIABLES:
+        monkeypatch.delenv(name, raising=False)
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        data = Path(folder)
+        with _launcher.Cluster(data=data) as cluster, psycopg.connect(cluster.uri) as conn:
+            conn.execute("alter role postgres password 'secret'")
+        (data / "pg_hba.conf").write_text("local all all scram-sha-256\n")
+        with (
+            _server.demo_server("", data, keep=False) as server,
+            psycopg.connect(server.dsn) as conn,
+        ):
+            assert conn.pgconn.used_password
 
 
 def test_rejects_a_data_directory_with_other_files(demo, tmp_path):

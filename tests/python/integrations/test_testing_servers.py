@@ -71,7 +71,7 @@ def test_the_server_ends_with_pytest(tmp_path, number, handler, status):
 
 def test_variables_do_not_redirect_a_temporary_server(monkeypatch):
     monkeypatch.setenv("PGHOSTADDR", "not an address")
-    monkeypatch.setenv("PGPORT", "not a port")
+    monkeypatch.setenv("PGPORT", "1")
     monkeypatch.setenv("PGCHANNELBINDING", "require")
     with _servers.temporary() as dsn, psycopg.connect(_servers.uri(dsn, "postgres")) as conn:
         assert Path(scalar(conn, "show data_directory")).parent == Path(conn.info.host)

@@ -76,7 +76,8 @@ def install_schema(server: DemoServer) -> bool:
 @contextmanager
 def _without_postgres_variables() -> Iterator[None]:
     """Hide the settings for another server, such as PGOPTIONS, from the demo's connections."""
-    hidden = {name: os.environ.pop(name) for name in postgres_variables()}
+    kept = ("PGPASSWORD", "PGPASSFILE")  # The server of --data may ask for a password.
+    hidden = {name: os.environ.pop(name) for name in postgres_variables() if name not in kept}
     try:
         yield
     finally:
