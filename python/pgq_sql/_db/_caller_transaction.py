@@ -12,6 +12,7 @@ import psycopg
 from psycopg.rows import tuple_row
 
 from . import _drivers
+from ._connection_hints import conn_advice
 from ._drivers import AsyncFetch, Fetch
 from ._records import Texts
 from ._session_binds import sync_session
@@ -72,6 +73,11 @@ USE_ASYNC_FORM = (
     "Await the async form of the call: the method with the prefix async_, such as async_enqueue,"
     " or the same method of an AsyncClient."
 )
+_FOR_ASYNC_CONN = f". {USE_ASYNC_FORM} In a task, use async_current_job() instead of current_job()."
+_FOR_SYNC_CONN = (
+    ". This connection is synchronous. Use the form without async_ and await, such as enqueue or"
+    " current_job(), or the same method of a Client."
+)
 
 
 class Relay(ABC):
@@ -130,6 +136,11 @@ def _is_async(conn: object) -> bool:
     return native or bool(_from_async_sqlalchemy(conn) or _from_asyncpg(conn))
 
 
+def _is_sync(conn: object) -> bool:
+    native = isinstance(conn, psycopg.Connection | psycopg.Cursor)
+    return native or bool(_from_sqlalchemy(conn) or _is_django(conn) or _from_psycopg2(conn))
+
+
 def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
     """Return the psycopg connection of `conn`, or a fetch function for another library."""
     if isinstance(conn, psycopg.Connection):
@@ -140,7 +151,7 @@ def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
         return conn.fetch
     fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
     if fetch is None:
-        advice = f". {USE_ASYNC_FORM}" if _is_async(conn) else ""
+        advice = _FOR_ASYNC_CONN if _is_async(conn) else conn_advice(conn)
         raise TypeError(
             "conn must be a psycopg Connection or Cursor, a SQLAlchemy Connection or Session,"
             f" or a Django or psycopg2 connection, not {_type_name(conn)}{advice}"
@@ -160,9 +171,10 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
         return conn.fetch
     fetch = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)
     if fetch is None:
+        advice = _FOR_SYNC_CONN if _is_sync(conn) else conn_advice(conn)
         raise TypeError(
             "conn must be a psycopg AsyncConnection or AsyncCursor, a SQLAlchemy AsyncConnection"
-            f" or AsyncSession, or an asyncpg connection, not {_type_name(conn)}"
+            f" or AsyncSession, or an asyncpg connection, not {_type_name(conn)}{advice}"
         )
     return fetch
 

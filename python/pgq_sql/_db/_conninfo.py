@@ -13,6 +13,8 @@ import psycopg
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.pq import ConnStatus
 
+from ._connection_hints import conninfo_advice
+
 if TYPE_CHECKING:
     from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
@@ -72,7 +74,12 @@ def resolve_dsn(conninfo: str | None, defaults: Mapping[str, str | int]) -> str:
     text = os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo
     # Accept SQLAlchemy URLs by removing the driver name.
     text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
-    given = conninfo_to_dict(text)
+    try:
+        given = conninfo_to_dict(text)
+    except psycopg.ProgrammingError as error:
+        if re.search(r"[?&]ssl=(?!true\b)", text):  # libpq accepts ssl=true
+            error.add_note("hint: Replace asyncpg's ssl= with sslmode=, as in sslmode=require.")
+        raise
     missing = {name: value for name, value in defaults.items() if name not in given}
     if "PGCONNECT_TIMEOUT" in os.environ:
         missing.pop("connect_timeout", None)
@@ -159,5 +166,5 @@ def check_pool(pool: object, kind: str) -> None:
         actual = type(pool)
         raise TypeError(
             f"conninfo must be a connection string or psycopg_pool.{kind},"
-            f" not {actual.__module__}.{actual.__qualname__}"
+            f" not {actual.__module__}.{actual.__qualname__}{conninfo_advice(pool)}"
         )

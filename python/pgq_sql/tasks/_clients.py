@@ -27,12 +27,16 @@ class Clients:
         current: Current | None = None,
     ) -> None:
         if not isinstance(client, Client | AsyncClient):
-            raise TypeError(f"client must be a Client or AsyncClient, not {type(client).__name__}")
+            raise TypeError(
+                f"client must be a Client or AsyncClient, not {type(client).__name__};"
+                " create one with Client(connection_string)"
+            )
         if other and not (isinstance(client, Client) and isinstance(other, AsyncClient)):
             raise TypeError("two clients must be a Client and an AsyncClient, in that order")
         if current is not None and not callable(current):
             raise TypeError(
-                f"conn must be a function that returns a connection, not {type(current).__name__}"
+                f"conn must be a function that returns a connection, not {type(current).__name__};"
+                " pass one session with task.using(conn=session)"
             )
         self.current = current
         self._given = [client, other] if other else [client]

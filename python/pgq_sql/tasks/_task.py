@@ -49,10 +49,22 @@ MAX_DEPTH = 50
 
 _INSTEAD = {
     **dict.fromkeys(("delay", "send", "defer"), ".enqueue(...)"),
-    **dict.fromkeys(("apply_async", "send_with_options"), ".using(...).enqueue(...)"),
+    **dict.fromkeys(("defer_async", "enqueue_async", "aenqueue"), ".async_enqueue(...)"),
+    **dict.fromkeys(("apply_async", "send_with_options", "configure"), ".using(...).enqueue(...)"),
+    "batch_defer": ".enqueue_many(calls)",
+    "batch_defer_async": ".async_enqueue_many(calls)",
+    "retry": "raise Retry()",
     **dict.fromkeys(("s", "si", "signature"), ".prepare(...)"),
 }
 """The replacements for the methods that tasks have in other queues."""
+
+_JOB_INSTEAD = {
+    "id": ".job_id",
+    **dict.fromkeys(("get", "get_result"), ".result()"),
+    **dict.fromkeys(("state", "ready", "get_status"), ".status()"),
+    **dict.fromkeys(("revoke", "abort"), ".cancel()"),
+}
+"""The replacements for the attributes that jobs have in other queues."""
 
 _METHODS = frozenset(
     ("using", "prepare", "enqueue", "async_enqueue", "enqueue_many", "async_enqueue_many")
@@ -113,6 +125,14 @@ class TaskJob(Generic[T]):
     def __post_init__(self) -> None:
         # The id belongs to the current database, which `Tasks.bind` may change later.
         object.__setattr__(self, "_clients", self.task._registry._clients)
+
+    # An __await__ that explains `await task.enqueue()` would break callers of inspect.isawaitable.
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name):
+            if name not in _JOB_INSTEAD:
+                return object.__getattribute__(self, name)
+            raise AttributeError(f"a TaskJob has no {name}; write {_JOB_INSTEAD[name]} instead")
 
     def result(self, timeout: float | timedelta | None = None) -> T:
         """Wait for the job and return its result. See `Client.wait` for the errors.

@@ -1,0 +1,182 @@
+"""The error for a common mistake keeps its class, and says what to write instead."""
+
+import ast
+import asyncio
+import inspect
+from typing import Annotated
+
+import pytest
+from fastapi import Depends, UploadFile
+from psycopg import ProgrammingError
+from pydantic import BaseModel
+from sqlalchemy import create_engine
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sessionmaker
+
+from pgq_sql import Client, InvalidArgument, InvalidJson, InvalidState
+from pgq_sql.tasks import Tasks, async_current_job, current_job
+from pgq_sql.testing import drain
+
+
+class Base(DeclarativeBase): ...
+
+
+class User(Base):
+    __tablename__ = "users"
+    id: Mapped[int] = mapped_column(primary_key=True)
+
+
+class Email(BaseModel):
+    name: str  # also the name of an option
+
+
+def get_db():
+    yield Session()
+
+
+async def get_async_db():
+    yield AsyncSession()
+
+
+def f(user_id: int) -> None: ...
+def untyped(value) -> None: ...
+def takes_model(email: Email) -> None: ...
+def takes_dict(email: dict[str, str]) -> None: ...
+def takes_row(user: User) -> None: ...
+def takes_session(db: Annotated[Session, Depends(get_db)]) -> None: ...
+def takes_upload(file: UploadFile) -> None: ...
+def takes_ctx(ctx, user_id: int) -> None: ...
+
+
+TASKS = f, untyped, takes_model, takes_dict, takes_row, takes_session, takes_upload, takes_ctx
+
+MISTAKES = [
+    # Sessions
+    ("f.enqueue(1, conn=session)", InvalidArgument, "using(conn=...)"),
+    ("f.enqueue(1, session=session)", InvalidArgument, "use conn in using()"),
+    ("f.enqueue(session, 1)", InvalidArgument, "using(conn=session)"),
+    ("f.using(session=session)", TypeError, "use conn"),
+    ("define(conn=session)", TypeError, "pass it to using()"),
+    ("f.using(conn=sessionmaker()).enqueue(1)", TypeError, "session factory"),
+    ("await f.using(conn=async_sessionmaker()).async_enqueue(1)", TypeError, "session factory"),
+    ("f.using(conn=engine).enqueue(1)", TypeError, "engine.begin()"),
+    ("f.using(conn=session.begin()).enqueue(1)", TypeError, "the session itself"),
+    ("f.using(conn=get_db).enqueue(1)", TypeError, "the open session"),
+    ("f.using(conn=Depends(get_db)).enqueue(1)", TypeError, "that the endpoint receives"),
+    ("await f.using(conn=get_async_db()).async_enqueue(1)", TypeError, "the generator yields"),
+    ("Tasks(client, conn=session)", TypeError, "using(conn=session)"),
+    ("Tasks(engine)", TypeError, "Client(connection_string)"),
+    ("Client(engine)", TypeError, "render_as_string"),
+    ("Client('postgresql+asyncpg:///app?ssl=require')", ProgrammingError, "sslmode=require"),
+    ("takes_session.enqueue()", TypeError, "open one in the task"),
+    ("untyped.enqueue(session)", InvalidArgument, "open one in the task"),
+    # Sync and async calls
+    ("f.using(conn=AsyncSession()).enqueue(1)", TypeError, "async_enqueue"),
+    ("await f.using(conn=session).async_enqueue(1)", TypeError, "without async_ and await"),
+    ("await f.using(conn=coroutine).async_enqueue(1)", TypeError, "Await it"),
+    ("f.enqueue(coroutine)", InvalidArgument, "Await it"),
+    ("f.enqueue_async(1)", AttributeError, ".async_enqueue("),
+    ("current_job()", InvalidState, "drain()"),
+    # Models
+    ("takes_model.enqueue(Email)", InvalidArgument, "Pass an instance"),
+    ("takes_model.enqueue(**email.model_dump())", InvalidArgument, "email=Email(...)"),
+    ("takes_model.enqueue(email.model_dump_json())", InvalidArgument, "the model itself"),
+    ("takes_dict.enqueue(email)", InvalidArgument, "Annotate the parameter as Email"),
+    ("untyped.enqueue(email)", InvalidArgument, "annotate parameter value"),
+    ("client.enqueue('q', email)", InvalidJson, "model_dump("),
+    ("untyped.enqueue(User(id=1))", InvalidArgument, "Pass its id"),
+    ("takes_row.enqueue(User(id=1))", TypeError, "Pass its id"),
+    ("f.enqueue(User().id)", InvalidArgument, "session.flush()"),
+    ("takes_upload.enqueue(UploadFile(None))", InvalidArgument, "Save the data"),
+    # Names in other queues
+    ("define(retry=3)", TypeError, "max_attempts"),
+    ("define(lock='a')", TypeError, "group_key"),
+    ("define(queueing_lock='a')", TypeError, 'dedup_key with dedup_mode="replace"'),
+    ("define(pass_context=True)", TypeError, "current_job()"),
+    ("define(job_timeout=60)", TypeError, "use timeout"),
+    ("define(min_backoff=1000)", TypeError, "retry_delay"),
+    ("define(timeout=60)", TypeError, "timedelta"),
+    ("f.configure(lock='a')", AttributeError, ".using("),
+    ("f.defer_async(user_id=1)", AttributeError, ".async_enqueue("),
+    ("f.batch_defer({'user_id': 1})", AttributeError, ".enqueue_many("),
+    ("f.using(schedule_in={'hours': 1})", TypeError, "use delay"),
+    ("f.enqueue(1, countdown=60)", InvalidArgument, "use delay"),
+    ("f.enqueue(1, _job_id='a')", InvalidArgument, "use external_id"),
+    ("f.enqueue(args=[1])", InvalidArgument, "as you would to the function"),
+    ("f.enqueue(1).id", AttributeError, ".job_id"),
+    ("f.enqueue(1).get()", AttributeError, ".result()"),
+    ("takes_ctx.enqueue(1)", InvalidArgument, "passes no context"),
+]
+
+IN_A_COROUTINE_TASK = [
+    ("current_job().ack(conn=AsyncSession())", TypeError, "async_current_job()"),
+    ("current_job().step('a', lambda: coroutine)", TypeError, "async_current_job()"),
+    ("await async_current_job().ack(conn=session)", TypeError, "or current_job()"),
+]
+
+
+async def error_of(source, client):
+    """Evaluate an expression, and return the class and the printed text of its exception."""
+    tasks, coroutine = Tasks(client), asyncio.sleep(0)
+    helpers = Client, sessionmaker, async_sessionmaker, current_job, async_current_job
+    names = {
+        **globals(),
+        **{one.__name__: one for one in helpers},
+        **{one.__name__: tasks.task(queue="q")(one) for one in TASKS},
+        "client": client,
+        "coroutine": coroutine,
+        "define": lambda **options: Tasks(client).task(**options)(f),
+        "email": Email(name="confidential"),
+        "engine": create_engine("postgresql+psycopg://"),  # never connects
+        "session": Session(),
+    }
+    try:
+        value = eval(compile(source, "<mistake>", "eval", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), names)
+        if source.startswith("await "):
+            await value
+    except Exception as error:
+        return type(error), " ".join([str(error), *getattr(error, "__notes__", ())])
+    finally:
+        coroutine.close()
+    return None, ""
+
+
+def error_in_task(source, client):
+    tasks, errors = Tasks(client), []
+
+    @tasks.task(queue="q")
+    async def mistaken() -> None:
+        errors.append(await error_of(source, client))
+
+    mistaken.enqueue()
+    drain(client, tasks)
+    return errors[0]
+
+
+@pytest.mark.parametrize(("source", "kind", "remedy"), MISTAKES)
+def test_the_error_names_the_remedy(client, source, kind, remedy):
+    raised, text = asyncio.run(error_of(source, client))
+    assert raised is kind
+    assert remedy in text
+    assert "confidential" not in text
+
+
+@pytest.mark.parametrize(("source", "kind", "remedy"), IN_A_COROUTINE_TASK)
+def test_the_error_in_a_task_names_the_remedy(client, source, kind, remedy):
+    raised, text = error_in_task(source, client)
+    assert raised is kind
+    assert remedy in text
+
+
+@pytest.mark.parametrize(
+    "source", ["f.enqueue(usr_id=1)", "f.enqueue('1')", "Client('postgresql:///?ssl=true&x=1')"]
+)
+def test_other_mistakes_get_no_unrelated_hint(client, source):
+    raised, text = asyncio.run(error_of(source, client))
+    assert raised
+    assert "hint:" not in text
+
+
+def test_a_job_is_not_awaitable(client):
+    """Frameworks await a function's result if it is awaitable, so a hint must not make it so."""
+    assert not inspect.isawaitable(Tasks(client).task(queue="q")(f).enqueue(1))
