@@ -140,6 +140,14 @@ func claim(session *sql.Conn, label string, n int64) (jobs []job) {
 	return jobs
 }
 
+// waitBegin asks producers to notify. A queue that was dropped and created again has a new channel.
+func waitBegin(session *sql.Conn, listener *pq.Listener) {
+	channel := value[string](session, "select pgq_sql.wait_begin($1)", queue)
+	if err := listener.Listen(channel); !errors.Is(err, pq.ErrChannelAlreadyOpen) {
+		check(err)
+	}
+}
+
 // sweep takes turns with the other consumers until ctx ends. Only a sweep removes expired history.
 func sweep(ctx context.Context, db *sql.DB) {
 	for ctx.Err() == nil {
@@ -166,7 +174,7 @@ func main() {
 	session, err := db.Conn(context.Background()) // claims; wait_begin and wait_end need one session
 	check(err)
 	listener := pq.NewListener(os.Getenv("PGQ_DSN"), time.Second, time.Minute, nil)
-	check(listener.Listen(value[string](session, "select pgq_sql.wait_begin($1)", queue)))
+	waitBegin(session, listener)
 
 	// Read notifications even while busy: unread ones accumulate on the server.
 	notified := make(chan struct{}, 1)
@@ -202,7 +210,7 @@ func main() {
 				continue
 			}
 			if !idle {
-				value[string](session, "select pgq_sql.wait_begin($1)", queue)
+				waitBegin(session, listener)
 				idle = true
 				continue // claim again: a job committed before wait_begin sent no notification
 			}

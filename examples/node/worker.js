@@ -29,6 +29,7 @@ const session = new pg.Client(config); // claims; wait_begin and wait_end need o
 const listener = new pg.Client(config);
 const running = new Map(); // the promise of each job, by its AbortController
 const held = new Set(); // the running jobs
+let channel;
 let stopping = false;
 let wake = () => {};
 
@@ -104,10 +105,16 @@ async function sweep(signal) {
   }
 }
 
+// Asks producers to notify. A queue that was dropped and created again has a new channel.
+async function waitBegin() {
+  const current = await value(session, "select pgq_sql.wait_begin($1)", QUEUE);
+  if (current !== channel) await listener.query(`listen ${listener.escapeIdentifier(current)}`);
+  channel = current;
+}
+
 await Promise.all([session.connect(), listener.connect()]);
-const channel = await value(session, "select pgq_sql.wait_begin($1)", QUEUE);
 listener.on("notification", () => wake());
-await listener.query(`listen ${listener.escapeIdentifier(channel)}`);
+await waitBegin();
 for (const name of ["SIGINT", "SIGTERM"]) {
   process.once(name, () => {
     stopping = true;
@@ -128,7 +135,7 @@ while (!stopping) {
     if (idle) await value(session, "select pgq_sql.wait_end($1)", QUEUE);
     idle = false;
   } else if (!idle) {
-    await value(session, "select pgq_sql.wait_begin($1)", QUEUE);
+    await waitBegin();
     idle = true; // claim again: a job committed before wait_begin sent no notification
   } else {
     const delay = await value(session, "select pgq_sql.claim_delay_ms($1, $2)", QUEUE, POLL_MS);

@@ -27,6 +27,7 @@ client = Client(DSN)
 events: SimpleQueue[str] = SimpleQueue()  # a signal handler may call its `put`
 running: dict[threading.Event, threading.Thread] = {}
 held: dict[threading.Event, Job] = {}
+channels: list[str] = []  # the last one is current
 stopping = threading.Event()
 
 
@@ -58,10 +59,22 @@ def run(job: Job, cancelled: threading.Event) -> None:
     events.put("job ended")
 
 
-def listen(conn: psycopg.Connection[Any]) -> None:
-    """Wake the main loop at each notification."""
-    for _ in conn.notifies():
-        events.put("notified")
+def listen(conn: psycopg.Connection[Any], channel: str) -> None:
+    """Wake the main loop at each notification, until the queue has another channel."""
+    with conn:
+        while channel == channels[-1]:
+            for _ in conn.notifies(timeout=10):
+                events.put("notified")
+
+
+def wait_begin(session: psycopg.Connection[Any]) -> None:
+    """Ask producers to notify. A queue that was dropped and created again has a new channel."""
+    channel = client.wait_begin(QUEUE, conn=session)
+    if channel not in channels:
+        channels.append(channel)
+        listener = psycopg.connect(DSN, autocommit=True)  # `notifies` locks the earlier connection
+        listener.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+        thread(listen, listener, channel).start()
 
 
 def sweep() -> None:
@@ -80,10 +93,7 @@ def thread(function: Callable[..., None], *arguments: object) -> threading.Threa
 
 def consume(session: psycopg.Connection[Any]) -> None:
     """Claim until a stop signal. Producers notify only between `wait_begin` and `wait_end`."""
-    listener = psycopg.connect(DSN, autocommit=True)
-    channel = client.wait_begin(QUEUE, conn=session)
-    listener.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
-    thread(listen, listener).start()
+    wait_begin(session)
     idle = True
     while True:
         free, delay_ms = CONCURRENCY - len(running), 0
@@ -99,7 +109,7 @@ def consume(session: psycopg.Connection[Any]) -> None:
                 client.wait_end(QUEUE, conn=session)
             idle = False
         elif not idle:
-            client.wait_begin(QUEUE, conn=session)
+            wait_begin(session)
             idle = True  # claim again: a job committed before wait_begin sent no notification
         else:
             delay_ms = client.claim_delay_ms(QUEUE, POLL_MS, conn=session)

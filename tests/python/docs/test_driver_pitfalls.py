@@ -74,6 +74,29 @@ def test_pg_needs_json_text(conn, database, tmp_path):
     assert take_payloads(conn) == [{}, *VALUES]
 
 
+def test_pg_can_ack_again_after_a_rejected_result(conn, database, tmp_path):
+    folder = folder_with("pg", Knex, tmp_path)
+    problem, remedy = pitfall("`pg`", "emoji")
+    conn.execute("select pgq_sql.alter_queue('q', max_payload => 1000, keep_done => '1 h')")
+    conn.execute("select pgq_sql.enqueue('q') from generate_series(1, 4)")
+    program = rf"""
+        import pg from "pg";
+        const pool = new pg.Pool(), text = "\u{{1F600}}!", n = 1;
+        for (const result of ["\0", {problem}, "x".repeat(2000), {remedy}]) {{
+          const [job] = (await pool.query("select * from pgq_sql.claim('q', 'w')")).rows;
+          const ack = (json) =>
+            pool.query("select pgq_sql.ack($1, $2, $3)", [job.job_id, job.token, json]);
+          await ack(JSON.stringify(result)).catch((error) => {{
+            console.log(error.code);
+            return ack(null);
+          }});
+        }}
+        await pool.end();"""
+
+    assert node(folder, database, program).out.split() == ["22P05", "22P02", "JQ007"]
+    assert scalar(conn, "select count(*) from pgq_sql.jobs") == 0
+
+
 def test_postgres_js_encodes_json_text_again(conn, database, tmp_path):
     folder = folder_with("postgres", Knex, tmp_path)
     texts = [json.dumps(value, separators=(",", ":")) for value in VALUES]

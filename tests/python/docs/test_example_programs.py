@@ -21,6 +21,7 @@ from psycopg.types.json import Jsonb
 from support.install.programs import require
 from support.install.releases import MAIN, SCHEMAS, tree, versions
 from support.postgres.servers import ROOT, wait_until
+from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine, wrap
 
 CONSUMERS = {"node": "examples/node", "go": "examples/go"}
@@ -96,6 +97,13 @@ class Receipts:
     def wait_done(self, job):
         self.wait("select exists (select from done_jobs where job_id = %s)", job)
 
+    def wait_asleep(self, admin):
+        asleep = """select bool_and(state = 'idle' and state_change < now() - interval '100 ms')
+            from pg_stat_activity where usename = %s"""
+        user = conninfo_to_dict(self.dsn)["user"]
+        self.wait("select not _no_idle_consumer(id) from queue where current")
+        wait_until(lambda: admin.execute(asleep, [user]).fetchone()[0], 30)
+
     def states(self):
         return self.conn.execute("select state, attempt from all_jobs order by job_id").fetchall()
 
@@ -166,12 +174,8 @@ def test_rate_limit(receipts, conn):
 
 def test_idle_wake_up_and_failure(receipts, admin):
     receipts.start(poll_ms=FOREVER * 1000)
-    asleep = """select bool_and(state = 'idle' and state_change < now() - interval '100 ms')
-        from pg_stat_activity where usename = %s"""
-    user = conninfo_to_dict(receipts.dsn)["user"]
     for order in (1, 2):
-        receipts.wait("select not _no_idle_consumer(id) from queue")
-        wait_until(lambda: admin.execute(asleep, [user]).fetchone()[0], 30)
+        receipts.wait_asleep(admin)
         receipts.wait_done(receipts.enqueue(order))
     assert receipts.value("select result from done_jobs order by job_id") == {"sent": 1}
     receipts.value("select enqueue('receipts', '{}', max_attempts => 2)")
@@ -183,6 +187,23 @@ def test_idle_wake_up_and_failure(receipts, admin):
         receipts.value("update queue set max_payload = 4 returning id")
     receipts.wait_done(oversized)
     assert receipts.value("select result from done_jobs where job_id = %s", oversized) is None
+
+
+@only_current
+def test_a_queue_is_recreated_while_the_consumer_is_busy(receipts, conn, admin):
+    receipts.enqueue(1, FOREVER, lease="3 s")
+    receipts.start(concurrency=1, poll_ms=FOREVER * 1000)
+    receipts.wait_started(1)
+    receipts.wait("select _no_idle_consumer(id) from queue where current")
+
+    with conn.transaction():
+        conn.execute("select drop_queue('receipts', force => true)")
+        conn.execute("select create_queue('receipts', keep_done => '1 h')")
+
+    # A heartbeat stops the handler. Only a notification on the new channel ends the next sleep.
+    for order in (2, 3):
+        receipts.wait_asleep(admin)
+        receipts.wait_done(receipts.enqueue(order))
 
 
 @only_current
@@ -235,6 +256,36 @@ def test_shutdown(receipts):
     process.terminate()
     assert process.wait(30) == 0
     assert receipts.states() == [("ready", 0), ("done", 1)]
+
+
+@pytest.mark.parametrize(("settle", "outcomes"), [("ack", "acked gone"), ("retry", "retried lost")])
+def test_a_lease_outlasts_its_session_but_wait_begin_does_not(
+    conn, connect, admin, settle, outcomes
+):
+    """The section Reconnect of other-languages.md relies on both."""
+    conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
+    old = connect()
+    old.execute("select pgq_sql.wait_begin('q')")
+    lease = old.execute("select job_id, token from pgq_sql.claim('q', 'w', 1, '1 h')").fetchone()
+
+    admin.execute("select pg_terminate_backend(%s)", [old.info.backend_pid])
+
+    wait_until(lambda: scalar(conn, "select pgq_sql._no_idle_consumer(id) from pgq_sql.queue"), 30)
+    assert scalar(conn, "select outcome from pgq_sql.heartbeat(%s, %s)", *lease) == "extended"
+    for outcome in outcomes.split():
+        assert scalar(conn, f"select pgq_sql.{settle}(%s, %s)", *lease) == outcome
+
+
+def test_a_recreated_queue_ends_wait_begin(conn):
+    conn.execute("select pgq_sql.create_queue('q')")
+    channel = scalar(conn, "select pgq_sql.wait_begin('q')")
+    conn.execute("select pgq_sql.drop_queue('q'), pgq_sql.create_queue('q')")
+
+    with pytest.raises(psycopg.Error) as raised:
+        conn.execute("select pgq_sql.wait_end('q')")
+
+    assert raised.value.sqlstate == "JQ004"
+    assert scalar(conn, "select pgq_sql.wait_begin('q')") != channel
 
 
 @pytest.mark.parametrize("written_for", earlier_fastapi(""))
