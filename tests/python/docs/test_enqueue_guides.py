@@ -1,24 +1,25 @@
 """Runs the examples of the guides on enqueuing jobs, and checks what their text says."""
 
 from datetime import timedelta
+from unittest.mock import Mock
 
 import psycopg
 import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
-from pgq_sql import Client
-from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.tasks import current_job
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, run_sql, set_clock
 
 
 @pytest.fixture
-def app(database):
-    """The names that the guides assume."""
-    with Client(database) as client:
-        client.create_queue("default")
-        yield {"client": client, "tasks": Tasks(client), "timedelta": timedelta}
+def app(database, monkeypatch):
+    """The names of the set-up to which the guides link."""
+    monkeypatch.setenv("PGQ_DSN", database)
+    run_python("enqueue.md#Set up", names := {})
+    with names["client"]:
+        yield names
 
 
 def run_python(page, names):
@@ -33,8 +34,6 @@ def test_sql_returns_the_rows_shown(conn, page):
 
 
 def test_the_aligned_window_of_the_reference_ends_at_six(conn):
-    conn.execute("select pgq_sql.create_queue('sync')")
-
     for seconds in (-1, 0, 86399):
         set_clock(conn, "timestamptz '2040-01-01 06:00+00'", seconds)
         conn.execute(code("docs/reference/keys.md", "sql"))
@@ -75,10 +74,8 @@ def test_expiry_counts_from_the_run_time_and_ends_a_running_retry(conn, app):
 def test_transactions(conn, database, app):
     page = "transactions.md#Enqueue in your transaction"
     conn.execute("create table orders (id int, total int)")
-    app["client"].create_queue("shipping")
-
-    @app["tasks"].task()
-    def send_receipt(order_id: int) -> None: ...
+    run_python("enqueue.md#Enqueue a job", app)
+    conn.execute("select pgq_sql.purge_queue(queue) from pgq_sql.queues")
 
     class Order:
         id = 8
@@ -88,7 +85,7 @@ def test_transactions(conn, database, app):
 
     engine = create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(database))
     names = {"psycopg": psycopg, "dsn": database, "Session": SessionWithoutModels}
-    run_python(page, app | names | {"engine": engine, "order": Order, "send_receipt": send_receipt})
+    run_python(page, app | names | {"engine": engine, "order": Order})
     engine.dispose()
     conn.execute(code(f"docs/howto/{page}", "sql") + "insert into orders values (9, 1)")
 
@@ -124,6 +121,22 @@ def test_a_handler_with_children_runs_its_last_part_once(app, capsys, widths, ma
     assert capsys.readouterr().out == f"made {made}\n"
 
 
+def test_an_outage_of_ten_minutes_causes_no_refund(conn, app):
+    services = Mock(**{"ship.return_value": None, "reserve.side_effect": ConnectionError})
+    app["payments"] = app["warehouse"] = services
+    app["reserve"] = app["tasks"].task("reserve")(lambda order: services.reserve(order))
+    run_python("trees.md", app)
+    app["fulfil"].enqueue(7)
+    for seconds in range(0, 601, 20):
+        set_clock(conn, "clock_timestamp()", seconds)
+        drain(app["client"], app["tasks"])
+
+    services.reserve.side_effect = [None]
+    drain(app["client"], app["tasks"], with_scheduled=True, reraise=True)
+
+    assert (services.refund.call_count, services.ship.call_count) == (0, 1)
+
+
 def test_results(app):
     task, calls = code("docs/howto/results.md", "python").split("\n\n")
     exec(task, app)
@@ -135,7 +148,6 @@ def test_results(app):
 
 
 def test_schedules(conn, app):
-    app["client"].create_queue("reports")
     run_python("schedules.md", app)
 
     app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)

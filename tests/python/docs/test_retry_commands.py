@@ -3,6 +3,8 @@
 import re
 import shlex
 
+import pytest
+
 from support.commands.cli import pgq
 from support.pages import code, run_sql
 
@@ -45,7 +47,10 @@ def test_dead_jobs_are_listed_grouped_and_redriven(client, database):
     assert client.get_job(job_id).state == "ready"
 
 
-def test_a_dead_letter_returns_to_its_queue(conn, database):
+@pytest.mark.parametrize("exists", [False, True], ids=["new queue", "existing queue"])
+def test_a_dead_letter_returns_to_its_queue(conn, database, exists):
+    if exists:
+        pgq(database, "create", "webhooks")
     run_sql(conn, DEAD, pause=0)
 
     pgq(database, "redrive", "--letters", "webhooks.dead")

@@ -4,6 +4,7 @@ import asyncio
 import os
 import subprocess
 import sys
+from functools import partial
 
 import psycopg
 import pytest
@@ -82,10 +83,9 @@ def test_the_guides_application_factory(client, database, tmp_path):
     for example in ("\n" + examples).split("\n# ")[1:]:
         name, _, source = example.partition("\n")
         (tmp_path / name).write_text(source)
-    client.create_queue("default")
-    client.enqueue("default", {"to": "ada"}, headers={"task": "greet"})
     command = code("docs/howto/connections.md#Application factories", "sh").split()[1:]
-    done = subprocess.run(
+    run_worker = partial(
+        subprocess.run,
         [sys.executable, "-m", "pgq_sql", *command, "--until-idle", "--processes=1"],
         cwd=tmp_path,
         env=os.environ | {"FLASK_DATABASE_URL": database},
@@ -94,4 +94,8 @@ def test_the_guides_application_factory(client, database, tmp_path):
         timeout=PROGRAM_TIMEOUT,
         check=False,
     )
+    first = run_worker()
+    assert first.returncode == 0, first.stderr
+    client.enqueue("default", {"to": "ada"}, headers={"task": "greet"})
+    done = run_worker()
     assert "acked 1" in done.stdout, done.stderr
