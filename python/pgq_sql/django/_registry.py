@@ -47,6 +47,7 @@ class DjangoTasks(Tasks):
         "write task.prepare(...), or pgq_sql.django.backend.prepare(task, ...) for a Django task"
     )
     _set_lifespan = 'Set PGQ["LIFESPAN"] to its dotted path.'
+    _program = "python manage.py pgq"
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")

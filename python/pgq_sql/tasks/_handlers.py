@@ -17,7 +17,7 @@ from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import Rebuildable, decoded, log, log_job, result_encoder
+from ..worker._internal import Rebuildable, decoded, log, log_job
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
@@ -117,7 +117,7 @@ def _calling(
         raise DeadLetter(str(error)) from None
     if "failure" in arguments:
         arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
-    result_encoder.set(partial(_result_of, task))
+    job._state.convert_result = partial(_result_of, task)
     token = running_job.set((job, task._registry._clients))
     try:
         yield task, partial(task._consumer.handler, *arguments.pop(ARGS, ()), **arguments)

@@ -110,6 +110,7 @@ class Tasks(_Registry[S]):
     _prepare = "write task.prepare(...)"
     """Says how to make the call that `schedule` requires."""
     _set_lifespan = "Pass lifespan= to Tasks."
+    _program = "pgq"
 
     def __init__(
         self,
@@ -437,6 +438,7 @@ class Tasks(_Registry[S]):
             self._queue_defaults,
             {name: failure_options(task._defaults) for name, task in self._tasks.items()},
             has_chosen_queues=queues is not None,
+            program=self._program,
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager, nullcontext
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from functools import partial
 from typing import Any
 
@@ -14,8 +15,10 @@ from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._text._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, default_wait_hooks, joining, running_on, with_database
+from ..errors import InvalidArgument
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
 from ..worker._inline import containing_exits
+from ..worker._job._consumers import consumers
 from ._calls import Calls, RunOnWait
 from ._inline import InlineWorker, Run
 from ._skipping import Skipping, WaitNames
@@ -81,6 +84,7 @@ def drain(
     time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | None = None,
+    queues: Iterable[str] | None = None,
 ) -> Drained:
     """Run jobs until none is ready, including jobs that become ready in the meantime.
 
@@ -106,6 +110,9 @@ def drain(
     `handlers` may be a `Tasks` object, whose tasks enqueue through `client` during the drain. Its
     lifespan starts and ends with the drain.
 
+    `queues` holds the names or patterns of the queues to drain, as in `Tasks.worker`. The default
+    is those of the handlers or tasks, without a queue that only `using(queue=...)` names.
+
     With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
     tasks until it ends. The default is their default connection, if that has an open transaction.
     Leases then last a day and are not renewed, and progress is stored when a handler ends.
@@ -113,7 +120,7 @@ def drain(
     enqueues in its queues.
     """
     skipping = Skipping.of(with_scheduled, time_out)
-    with _calls(client, handlers, limit, skipping, reraise, conn) as calls:
+    with _calls(client, handlers, limit, skipping, reraise, conn, queues) as calls:
         while calls.run_next() or _found_late(calls.worker, limit):
             pass
         return Drained(tuple(calls.worker.runs))
@@ -128,13 +135,14 @@ async def async_drain(
     time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | AsyncJoinable | None = None,
+    queues: Iterable[str] | None = None,
 ) -> Drained:
     """Like `drain`, for coroutine handlers, which run one at a time in the current event loop.
 
     The database calls between handlers block the event loop.
     """
     skipping = Skipping.of(with_scheduled, time_out)
-    async with _async_calls(client, handlers, limit, skipping, reraise, conn) as calls:
+    async with _async_calls(client, handlers, limit, skipping, reraise, conn, queues) as calls:
         while await calls.async_run_next() or await _async_found_late(calls.worker, limit):
             pass
         return Drained(tuple(calls.worker.runs))
@@ -206,10 +214,25 @@ def _bound(
 ) -> Iterator[Any]:
     """Yield the handlers. If they are tasks, these enqueue through `client` within the block."""
     if not isinstance(handlers, TaskRegistry):
-        yield handlers
+        yield handlers if queues is None else _selected(handlers, queues)
         return
     with nullcontext() if handlers._uses(client) else handlers.bind(client):
         yield handlers._handlers(is_async, queues)
+
+
+def _selected(handlers: Any, queues: Iterable[str]) -> dict[str, Any]:
+    """Return the plain handlers of these queues."""
+    if isinstance(queues, str):
+        raise TypeError("queues must be a list of names, not str")
+    known = consumers(handlers)
+    selected: dict[str, Any] = {}
+    for name in queues:
+        try:
+            matching = [one for one in known if fnmatchcase(one, name)] or [name]
+            selected |= {one: known[one] for one in matching}
+        except KeyError:
+            raise InvalidArgument(f"queue {name} has no handler") from None
+    return selected
 
 
 def _defaults(client: Client | AsyncClient, handlers: object) -> list[Current | None]:

@@ -59,6 +59,7 @@ def test_replaces_handlers_up_to_the_bound(client, database, kind, caplog):
             assert w.worker.health() == Health(live=True, ready=True, abandoned=1)
             client.enqueue_many("q", ["hang", "fine"])
             wait_until(lambda: "1 are already abandoned" in caplog.text, WAIT_TIMEOUT)
+            assert "--processes, which kills such a handler" in caplog.text
             assert not w.worker.health().live
             assert w.report.acked == 1
         finally:

@@ -13,7 +13,6 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import DeadLetter, Retry, RunningJob
-from ...worker._internal import result_encoder
 from ...worker._job._held_job import is_suspended
 from ...worker._job._outcomes import members
 from .._failures import is_final
@@ -33,13 +32,14 @@ def run(
     send("task_started", type(backend), result, robust=True)
     context = [base.TaskContext(task_result=result)] if task.takes_context else []
     retries = backend.retry
-    encode = result_encoder.get()
+    encode = job._state.convert_result
+    assert encode is not None
 
-    def encode_for_atomic_ack(returned: object) -> object:
+    def encode_for_own_ack(returned: object) -> object:
         update(result, _return_value=(value := as_json(returned)))
         return encode(value)
 
-    result_encoder.set(encode_for_atomic_ack)
+    job._state.convert_result = encode_for_own_ack
     try:
         returned = task.call(*context, *result.args, **result.kwargs)
         retries = False  # a retry for an invalid return value would repeat work that has been done

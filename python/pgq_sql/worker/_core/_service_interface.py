@@ -40,3 +40,5 @@ class Services(NamedTuple):
     reports: Reports
     sweeps: Sweeps
     advice: Advice
+    result_dropped: Callable[[HeldJob], None]
+    """Receives each job whose handler has returned a value after its own ack."""

@@ -9,7 +9,8 @@ from itertools import starmap
 from .._core._claims import Claimer, settled_jobs
 from .._core._messages import Poll, Reply
 from .._core._session import Session
-from .._job._settlements import ACKED_WITHOUT_RESULT, Settlement
+from .._job._results import ACKED_WITHOUT_RESULT
+from .._job._settlements import Settlement
 from .._runtime._log import log_job
 
 UNSIZED_PREFETCH = 100

@@ -13,6 +13,7 @@ from ._children import acked_for_rerun
 from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
 from ._outcomes import JobWaiting
+from ._results import ACKED_WITHOUT_RESULT, log_dropped_result
 from ._sync_and_async import resolved
 
 FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
@@ -38,20 +39,35 @@ async def ack_in(
             _require_acked(job, row[2])
     else:
         for job in sorted(jobs, key=lambda job: job.key):  # rows must be locked in id order
-            if await acked_for_rerun(job, call):
-                continue
-            function = "ack"
-            arguments: dict[str, object] = {
-                "job_id": job.job_id,
-                "token": job.token,
-                "result": result,
-            }
-            if job._state.keep_done is not None:
-                function, arguments["keep_done"] = "ack_and_keep", job._state.keep_done
-            ((outcome,),) = await resolved(call(function, arguments))
-            _require_acked(job, outcome)
+            if not await acked_for_rerun(job, call):
+                acking = _ack(job, call) if result is None else _ack_with(result, job, call)
+                _require_acked(job, await acking)
     for job in jobs:
         job._claim.apply(Event.SEND_ACK)
+
+
+async def _ack(job: HeldJob, call: FunctionCall) -> str:
+    function = "ack"
+    arguments: dict[str, object] = {"job_id": job.job_id, "token": job.token}
+    if job._state.keep_done is not None:
+        function, arguments["keep_done"] = "ack_and_keep", job._state.keep_done
+    ((outcome,),) = await resolved(call(function, arguments))
+    return str(outcome)
+
+
+async def _ack_with(result: JsonText, job: HeldJob, call: FunctionCall) -> str:
+    """Drop a result that is too large. `ack` would abort the transaction, and undo its work."""
+    arguments = ids_and_tokens([job]) | {"results": [result]}
+    if job._state.keep_done is None:
+        ((_, _, outcome),) = await resolved(call("ack_many", arguments))
+    else:
+        # ack_many has no argument for the retention. This call claims nothing.
+        arguments |= {"keep_dones": [job._state.keep_done], "queues": [], "worker": "ack", "n": 0}
+        ((outcome, *_),) = await resolved(call("settle_and_claim", arguments))
+    if outcome not in ("result too large", ACKED_WITHOUT_RESULT):
+        return str(outcome)
+    log_dropped_result(job, "too large")
+    return "acked" if outcome == ACKED_WITHOUT_RESULT else await _ack(job, call)
 
 
 def require_may_ack(jobs: Iterable[HeldJob]) -> None:

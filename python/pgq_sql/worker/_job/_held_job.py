@@ -125,6 +125,10 @@ class HandlerState:
     """The connections of that transaction and of transactional steps, which a timeout aborts."""
     keep_done: timedelta | None = None
     """The argument of `keep_for`, which applies to any ack of this attempt."""
+    convert_result: Callable[[object], object] | None = None
+    """Converts a return value of the running task to the job's result."""
+    gave_result: bool = False
+    """Whether the handler has passed a result to its own ack."""
     progress: JsonText | None = None
     """The value of the last call of `set_progress`."""
     hidden_progress_key: str | None = None

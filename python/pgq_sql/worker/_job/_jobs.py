@@ -21,6 +21,7 @@ from ._ack import ack_in, calls_on, require_may_ack
 from ._frozen import constructor
 from ._held_job import HeldJob, WorkerContext, context_of, open_connection
 from ._progress import read_progress, send_progress
+from ._results import encode_given
 from ._sync_and_async import run_blocking
 from ._transaction import async_transaction, transaction
 
@@ -45,14 +46,17 @@ class RunningJob(HeldJob):
         """
         return transaction([self], checks_lease=True)
 
-    def ack(self, *, conn: Joinable) -> None:
+    def ack(self, *, conn: Joinable, result: object = ...) -> None:
         """Ack the job in the caller's transaction. Raises LeaseLost if the claim has ended.
 
         The ack commits with the rest of the transaction, which may belong to SQLAlchemy or Django.
         Make it the last statement. Then either commit and return, or roll back and raise.
+
+        A value that the handler returns afterwards is not stored. Pass it as `result`, which is
+        converted and checked like a return value.
         """
         require_may_ack([self])
-        run_blocking(ack_in([self], calls_on(self, conn)))
+        run_blocking(ack_in([self], calls_on(self, conn), encode_given(self, result)))
 
     def set_progress(self, value: object) -> bool:
         """Report any JSON value as the job's progress, without waiting for the database.
@@ -214,10 +218,10 @@ class AsyncRunningJob(HeldJob):
         async with async_transaction([self], checks_lease=True) as conn:
             yield conn
 
-    async def ack(self, *, conn: AsyncJoinable) -> None:
+    async def ack(self, *, conn: AsyncJoinable, result: object = ...) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
         require_may_ack([self])
-        await ack_in([self], calls_on(self, conn))
+        await ack_in([self], calls_on(self, conn), encode_given(self, result))
 
     def set_progress(self, value: object) -> bool:
         """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""

@@ -14,6 +14,19 @@ from ...client._internal import database_of
 from .._runtime._log import log_job
 from ._held_job import HeldJob, context_of
 
+ACKED_WITHOUT_RESULT = "acked without result"
+"""The outcome of `settle_and_claim` for a result that is too large."""
+
+
+def encode_given(job: HeldJob, value: object) -> JsonText | None:
+    """Return the result of a handler's own ack, as if the handler had returned `value`."""
+    if value is ...:  # the ack has no result
+        return None
+    if isinstance(value, BaseException):
+        raise value  # a handler may return its failure
+    convert, job._state.gave_result = job._state.convert_result, True
+    return encode_result(job, convert(value) if convert else value)
+
 
 def encode_result(job: HeldJob, result: object) -> JsonText | None:
     """Return the result as JSON text, or None if there is none to store."""

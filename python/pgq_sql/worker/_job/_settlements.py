@@ -10,7 +10,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Literal, TypeAlias
 
-from ..._db._json import dumps
+from ..._db._json import NULL, dumps
 from ..._db._statements import JsonText
 from ...models import Unreadable
 from ._claim import END, HELD, Event
@@ -35,11 +35,10 @@ from ._outcomes import (
     members,
     pause_as_delay,
 )
-from ._results import encode_result, log_dropped_result
+from ._results import ACKED_WITHOUT_RESULT, encode_result, log_dropped_result
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 
-ACKED_WITHOUT_RESULT = "acked without result"
 NOT_COMMITTED = "the handler's ack was not committed"
 OVERDUE = "max_run_time exceeded"
 NOT_CALLED_AGAIN = (
@@ -68,6 +67,8 @@ class Settlement:
     """The pause of the job's group, until it has been sent."""
     is_retry: bool = False
     """Whether a release follows a failure that the handler has recorded."""
+    drops_result: bool = False
+    """Whether the handler has returned a value after an ack to which it gave no result."""
     failure: tuple[BaseException, Description] | None = None
     """The handler's exception, until it has been logged."""
     in_doubt: bool = False
@@ -198,10 +199,11 @@ def _succeeded(job: HeldJob, result: object) -> Settlement:
         return Settlement(job, "ack", None, None, text, job._state.keep_done)
     if claim.is_released:
         return Settlement(job, "release", "the handler caught JobWaiting and returned")
+    drops_result = result is not None and result is not NULL and not job._state.gave_result
     if claim.is_acked:
-        return Settlement(job, "ack")
+        return Settlement(job, "ack", drops_result=drops_result)
     # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
-    return Settlement(job, "retry", NOT_COMMITTED)
+    return Settlement(job, "retry", NOT_COMMITTED, drops_result=drops_result)
 
 
 def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:

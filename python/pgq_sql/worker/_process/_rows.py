@@ -31,6 +31,7 @@ settlement_row = attrgetter(
     "logged",
     "pause",
     "is_retry",
+    "drops_result",
 )
 _dump_zone = lru_cache(pickle.dumps)
 _load_zone = lru_cache(pickle.loads)

@@ -1,0 +1,148 @@
+"""`ack(conn=..., result=...)` stores a result, and a worker warns of one that comes too late."""
+
+import os
+from datetime import timedelta
+from decimal import Decimal
+
+import psycopg
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from pgq_sql import AsyncClient, Client, JobFailed, RunningJob
+from pgq_sql.celery import App
+from pgq_sql.tasks import Tasks, async_current_job, current_job
+from pgq_sql.testing import drain
+from support.client.drivers import DRIVERS
+
+QUEUE_OPTIONS = {"max_payload": 1000}
+LATE = "the handler returned it after its own ack"
+
+
+def ack(**options):
+    with psycopg.connect(os.environ["PGQ_DSN"]) as conn:
+        conn.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
+        conn.execute("insert into notes (text) values ('done')")
+        current_job().ack(conn=conn, **options)
+
+
+async def ack_and_return(job, options):
+    if isinstance(job, RunningJob):
+        with psycopg.connect(os.environ["PGQ_DSN"]) as conn:
+            job.ack(conn=conn, **options)
+    else:
+        async with await psycopg.AsyncConnection.connect(os.environ["PGQ_DSN"]) as conn:
+            await job.ack(conn=conn, **options)
+    return "returned"
+
+
+def late_results(caplog):
+    return [message for message in caplog.messages if LATE in message]
+
+
+def test_a_given_result_is_stored_and_a_late_one_is_reported_once(mode, client, caplog):
+    ids = [mode.enqueue(client, ack_and_return, one) for one in ({"result": [1]}, {}, {})]
+
+    assert mode.run(client).acked == 3
+
+    assert [client.get_result(one).result for one in ids] == [[1], None, None]
+    (warning,) = late_results(caplog)
+    assert warning.startswith(f"job {ids[1]} ")
+    assert warning.endswith("job.ack(conn=..., result=...)")
+
+
+def test_the_result_is_converted_and_checked_like_a_return_value(client, conn):
+    tasks = Tasks(client)
+
+    @tasks.task(queue="q")
+    def price(n: int) -> Decimal | None:
+        ack(result=[Decimal("9.90"), None, object()][n])
+
+    decimal, none, invalid = (price.enqueue(n) for n in range(3))
+    drain(client, tasks)
+
+    assert (decimal.result(0), none.result(0)) == (Decimal("9.90"), None)
+    with pytest.raises(JobFailed, match="result"):
+        invalid.result(0)
+    assert conn.execute("select count(*) from notes").fetchone() == (2,)
+
+
+@pytest.mark.parametrize("keeps", [False, True], ids=["keep_done", "keep_for"])
+@pytest.mark.parametrize("text", ["x", "x" * 2000, "\0"], ids=["small", "large", "NUL"])
+def test_a_result_that_cannot_be_stored_does_not_undo_the_work(client, conn, caplog, text, keeps):
+    tasks = Tasks(client)
+
+    @tasks.task(queue="q", keep_done=timedelta(0) if keeps else None)
+    def export() -> str:
+        if keeps:
+            current_job().keep_for(timedelta(days=1))
+        ack(result=text)
+        return text
+
+    job = export.enqueue()
+    assert drain(client, tasks, reraise=True).acked == 1
+
+    assert conn.execute("select count(*) from notes").fetchone() == (1,)
+    assert client.get_result(job.job_id).result == (text if text == "x" else None)
+    assert ("result dropped" in caplog.text) == (text != "x")
+
+
+@pytest.mark.parametrize("keeps", [False, True], ids=["keep_done", "keep_for"])
+@pytest.mark.parametrize("driver", DRIVERS)
+def test_each_driver(client, database, driver, keeps):
+    tasks = Tasks(client)
+
+    @tasks.task(queue="q")
+    def export() -> list[str] | None:
+        with DRIVERS[driver](database) as app:
+            job = async_current_job() if isinstance(app.client, AsyncClient) else current_job()
+            if keeps:
+                job.keep_for(timedelta(days=1))
+            app.wait(job.ack(conn=app.conn, result=['a "b"', "{c}"]))
+            app.commit()
+
+    job = export.enqueue()
+    drain(client, tasks, reraise=True)
+
+    assert job.result(0) == ['a "b"', "{c}"]
+
+
+@pytest.mark.parametrize(
+    ("value", "keep_done", "capabilities", "ending"),
+    [
+        (None, 1, ["worker", "observer"], None),
+        (7, 0, ["worker", "observer"], None),
+        (7, 1, ["worker", "observer"], "result=...)"),
+        (7, 1, ["worker"], "Ignore this if the job has no keep_done"),
+    ],
+)
+def test_only_a_value_that_may_have_been_kept_is_reported(
+    client, conn, role, caplog, value, keep_done, capabilities, ending
+):
+    tasks, dsn = Tasks(client), role()
+    for one in capabilities:
+        conn.execute("select pgq_sql.grant_access(%s, %s)", [conninfo_to_dict(dsn)["user"], one])
+
+    @tasks.task(queue="q", keep_done=timedelta(keep_done))
+    def count() -> int | None:
+        with current_job().transaction():
+            return value
+
+    count.enqueue()
+    with Client(dsn) as limited, tasks.bind(limited):
+        assert tasks.worker().run(until_idle=True).acked == 1
+
+    assert [one.endswith(ending) for one in late_results(caplog)] == [True] * bool(ending)
+
+
+def test_a_celery_handle_reads_the_result(client, caplog):
+    tasks = Tasks(client)
+
+    @App(tasks).task(queue="q")
+    def total(options):
+        ack(**options)
+
+    handles = total.delay({"result": Decimal(3)}), total.delay({})
+    drain(client, tasks, reraise=True)
+
+    assert [one.result for one in handles] == [Decimal(3), None]
+    assert not late_results(caplog)
