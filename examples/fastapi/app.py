@@ -4,9 +4,10 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import timedelta
+from typing import Annotated
 
 import psycopg
-from fastapi import FastAPI, HTTPException, Request
+from fastapi import Depends, FastAPI, HTTPException, Request
 from jobs import client, send_receipt, tasks
 from models import CONCURRENCY, Order, Session, engine
 
@@ -16,7 +17,12 @@ from pgq_sql import PgqError
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Run a worker until the server stops."""
-    worker = tasks.async_worker(concurrency=CONCURRENCY, drain_timeout=timedelta(seconds=10))
+    worker = tasks.async_worker(
+        concurrency=CONCURRENCY,
+        drain_timeout=timedelta(seconds=10),
+        announce_stop=True,
+        prune_schedules=True,
+    )
     running = asyncio.create_task(worker.run())
     try:
         yield {"running": running}
@@ -26,18 +32,38 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
         await engine.dispose()
 
 
+async def current_user(email: str) -> str:
+    """Replace this with your authentication. It trusts the address in the query string."""
+    return email
+
+
+User = Annotated[str, Depends(current_user)]
 app = FastAPI(lifespan=lifespan)
 
 
 @app.post("/orders", status_code=201)
-async def create_order(email: str) -> dict[str, int]:
+async def create_order(email: User) -> dict[str, int]:
     """Commit an order together with its job."""
     async with Session.begin() as session:
         order = Order(email=email)
         session.add(order)
         await session.flush()  # assigns order.id
-        await send_receipt.using(conn=session).async_enqueue(order.id)
+        job = await send_receipt.using(conn=session).async_enqueue(order.id)
+        order.job_id = job.job_id
     return {"order": order.id}
+
+
+@app.get("/orders/{order_id}/receipt")
+async def receipt_status(order_id: int, email: User) -> dict[str, object]:
+    """Return the state, progress and result of the job of the user's own order."""
+    async with Session() as session:
+        order = await session.get(Order, order_id)
+        if order is None or order.email != email or order.job_id is None:
+            raise HTTPException(404)
+        job = await client.get_job(order.job_id, conn=session)
+    if job is None:
+        raise HTTPException(410, f"the job's history has expired; the receipt is {order.receipt}")
+    return {"state": job.state, "progress": job.progress, "result": job.result}
 
 
 @app.get("/healthz")

@@ -9,7 +9,7 @@ from pgq_sql import AsyncClient
 from pgq_sql.tasks import Failure, Tasks, async_current_job
 
 client = AsyncClient()  # connects to PGQ_DSN
-tasks = Tasks(client)
+tasks = Tasks(client, application="shop")
 
 
 async def send_mail(to: str, text: str) -> None:
@@ -17,7 +17,7 @@ async def send_mail(to: str, text: str) -> None:
     print(f"mail to {to}: {text}", flush=True)
 
 
-@tasks.task(queue="mails")
+@tasks.task(queue="mails", timeout=timedelta(minutes=5))
 async def give_up(failure: Failure) -> None:
     """Record that the last attempt has failed."""
     async with Session.begin() as session:
@@ -25,17 +25,20 @@ async def give_up(failure: Failure) -> None:
         order.receipt = "failed"
 
 
-@tasks.task(queue="mails", retry_for=timedelta(hours=6), on_failure=give_up)
-async def send_receipt(order_id: int) -> None:
-    """Mail an order's receipt."""
+@tasks.task(queue="mails", timeout=timedelta(minutes=5), on_failure=give_up)
+async def send_receipt(order_id: int) -> str:
+    """Mail an order's receipt, and return its text."""
+    job, text = async_current_job(), f"receipt for order {order_id}"
     async with Session.begin() as session:
         order = await session.get_one(Order, order_id)
-        await send_mail(order.email, f"receipt for order {order.id}")
+        job.set_progress({"mailing": order.email})
+        await send_mail(order.email, text)
         order.receipt = "sent"
-        await async_current_job().ack(conn=session)  # the job completes with this commit
+        await job.ack(conn=session, result=text)  # the job completes with this commit
+    return text
 
 
-@tasks.task(queue="reports")
+@tasks.task(queue="mails", timeout=timedelta(minutes=5))
 async def report() -> None:
     """Mail the number of orders."""
     async with Session() as session:

@@ -2,7 +2,7 @@
 
 import os
 
-from sqlalchemy import make_url
+from sqlalchemy import BigInteger, make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
@@ -31,3 +31,4 @@ class Order(Base):
     id: Mapped[int] = mapped_column(primary_key=True)
     email: Mapped[str]
     receipt: Mapped[str] = mapped_column(default="pending")
+    job_id: Mapped[int | None] = mapped_column(BigInteger)

@@ -8,6 +8,7 @@ from pgq_sql.tasks import Tasks, current_job
 
 client = Client()  # connects to PGQ_DSN
 tasks = Tasks(client)
+tasks.queue("fulfilment", retry_for=timedelta(days=1), max_crashes=6, keep_done=timedelta(days=7))
 
 
 def charge(order_id: int) -> str:
@@ -24,7 +25,7 @@ def ship(order_id: int, approver: str) -> None:
     print(f"shipped order {order_id}, approved by {approver}")
 
 
-@tasks.task(queue="fulfilment")
+@tasks.task(queue="fulfilment", timeout=timedelta(minutes=5))
 def fulfil(order_id: int) -> None:
     """Start three times: at first, after the signal, and after the failure."""
     job = current_job()
@@ -41,7 +42,7 @@ if __name__ == "__main__":
     with client:
         tasks.create_queues()
         job_id = fulfil.enqueue(7).job_id
-        tasks.worker().run(until_idle=True)
+        tasks.worker(announce_stop=True).run(until_idle=True)
         print("the worker has exited, and the job waits")
         print("signal:", client.signal(job_id, "approved", {"by": "ada"}))
-        tasks.worker().run(until_idle=True)
+        tasks.worker(announce_stop=True).run(until_idle=True)

@@ -1,7 +1,9 @@
 """Reads and runs the examples of the manual."""
 
 import re
+import shlex
 
+from support.commands.cli import pgq
 from support.postgres.servers import ROOT
 
 STATEMENT = re.compile(r"(.*?);(?:  -- [^\n]*)?\n(?:-- ([^\n]*)\n)?", re.DOTALL)
@@ -46,6 +48,18 @@ def write_files(page, folder):
 def session(page):
     """Return each command of the console blocks with the output that follows it."""
     return re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", code(page, "console"))
+
+
+def create_queues(page, dsn):
+    """Run the page's commands `pgq create` and `pgq alter`."""
+    commands = re.findall(r"(?m)(?:^|`|\$ )pgq ((?:create|alter) [^`\n]+)", text_of(page))
+    for command in commands:
+        pgq(dsn, *shlex.split(command))
+
+
+def queue_statements(page):
+    """Return the page's SQL calls that create or alter a queue."""
+    return re.findall(r"select pgq_sql\.(?:create|alter)_queue\([^()]*\)", text_of(page))
 
 
 def shows(expected, output):

@@ -1,6 +1,7 @@
 """Settings for development. libpq's variables, such as PGHOST and PGUSER, select the server."""
 
 import os
+from datetime import timedelta
 
 import django
 
@@ -31,7 +32,16 @@ INSTALLED_APPS = [
 if django.VERSION < (6,):
     INSTALLED_APPS += ["django_tasks"]  # the backport of django.tasks
 
-TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
+TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend", "OPTIONS": {"RETRY": True}}}
+
+recommended = {"retry_for": timedelta(days=1), "max_crashes": 6, "keep_done": timedelta(days=7)}
+PGQ = {
+    "QUEUES": {
+        "receipts": recommended,
+        # A task of django.tasks has no timeout, so its queue has a limit.
+        "default": {**recommended, "max_run_time": timedelta(minutes=5)},
+    }
+}
 
 # The remaining settings are those that the admin and its login page need.
 MIDDLEWARE = [

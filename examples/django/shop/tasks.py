@@ -15,7 +15,7 @@ except ImportError:  # Django 5.2
     from django_tasks import task
 
 
-@tasks.task(queue="receipts")
+@tasks.task(queue="receipts", timeout=timedelta(minutes=5))
 def send_receipt(order_id: int) -> None:
     """A typed task: `enqueue` checks its arguments, and an exception retries the job."""
     order = Order.objects.get(pk=order_id)
@@ -32,7 +32,7 @@ def notify_warehouse(order_id: int) -> None:
     send_mail(f"Pack order {order_id}", "", None, ["warehouse@example.com"])
 
 
-@tasks.task()
+@tasks.task(timeout=timedelta(minutes=5))
 def delete_old_orders(days: int) -> None:
     """A periodic task. Workers create its schedule when they start."""
     Order.objects.filter(created_at__lt=timezone.now() - timedelta(days=days)).delete()

@@ -33,6 +33,7 @@ NAMES = (
     "versions",
     "privileges",
     "alerts",
+    "incidents",
     "cron",
     "schedules",
     "windows",

@@ -88,8 +88,10 @@ def test_child_processes_are_rejected(workers, option):
 
 
 def test_fastapi(conn):
-    conn.execute("create table orders (id serial primary key, email text, receipt text)")
-    conn.execute("select pgq_sql.create_queue('mails'), pgq_sql.create_queue('reports')")
+    conn.execute(
+        "create table orders (id serial primary key, email text, receipt text, job_id int)"
+    )
+    conn.execute("select pgq_sql.create_queue('mails')")
     write_files(FASTAPI, Path.cwd())
     # The guide's engine uses psycopg, which does not work under the default event loop.
     loop = ("--loop", "asyncio:SelectorEventLoop")

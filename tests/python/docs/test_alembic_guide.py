@@ -12,10 +12,10 @@ from sqlalchemy import NullPool, create_engine
 
 from support.commands.forked import start_module
 from support.fixtures import dbname_of
-from support.install.install_methods import NEWEST, alembic
+from support.install.install_methods import NEWEST, alembic, run
 from support.pages import code, text_of
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
-from support.postgres.servers import wait_until
+from support.postgres.servers import psql, wait_until
 from support.postgres.sql import scalar
 
 PAGE = "docs/howto/alembic.md"
@@ -23,6 +23,7 @@ REFERENCE = "docs/reference/alembic.md"
 TENANTS = f"{REFERENCE}#Revisions that run once per tenant"
 
 INSTALL = re.search(r"(?s)```python\n(.*?)```", text_of(PAGE))[1]
+INSTALL_UNCHECKED = re.sub(r'(?s)op\.execute\(""".*"""\)', "", INSTALL)
 CONFIGURE = code(f"{PAGE}#Configure `env.py`", "python")
 QUEUES = code(f"{PAGE}#Create queues in a revision", "python")
 LOCK = code(f"{REFERENCE}#Migrate from several replicas", "python")
@@ -281,6 +282,30 @@ def test_revision_that_creates_queues(project, database, conn, offline, exists):
     assert settings() == []
 
 
+@pytest.mark.parametrize("offline", [False, True], ids=["online", "offline"])
+def test_the_schema_is_removed_only_without_live_and_dead_jobs(project, database, conn, offline):
+    def downgrade(fails):
+        if not offline:
+            return alembic(database, "downgrade", "-1", cwd=project, fails=fails).err
+        # Without ON_ERROR_STOP, psql sends the rest of the script after an error.
+        script = alembic(None, "downgrade", "r1:base", "--sql", cwd=project).out
+        return run(psql(), "-Xq", database, text=script).err
+
+    if offline and not psql():
+        pytest.skip("psql is not installed")
+    write_environment(project / "app", CONFIGURE, INSTALL)
+    conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q', delay => '1 day')")
+    alembic(database, "upgrade", "head", cwd=project)
+
+    for next_state in ("dead_letter_job(1)", "discard_dead(queue => 'q')"):
+        assert "would delete live or dead jobs" in downgrade(fails=True)
+        assert scalar(conn, "select count(*) from pgq_sql.all_jobs") == 1
+        conn.execute(f"select pgq_sql.{next_state}")
+
+    downgrade(fails=False)
+    assert scalar(conn, "select to_regclass('pgq_sql.jobs')") is None
+
+
 def test_a_colon_without_a_space_is_a_parameter(project, database):
     write_environment(project / "app", CONFIGURE, QUEUES.replace(": 6", ":6"))
 
@@ -305,7 +330,7 @@ def roll_back_one_tenant(project, dsn, conn, *revisions):
 
 @pytest.mark.slow
 def test_a_tenant_that_removes_the_queue_deletes_all_jobs(project, empty_database, target):
-    roll_back_one_tenant(project, empty_database, target, INSTALL)
+    roll_back_one_tenant(project, empty_database, target, INSTALL_UNCHECKED)
 
     assert scalar(target, "select to_regclass('pgq_sql.jobs')") is None
 

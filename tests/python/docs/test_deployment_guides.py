@@ -13,19 +13,15 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from support.commands.cli import UNREACHABLE, pgq
-from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
+from support.pages import STATEMENT, code, queue_is_empty, set_clock, text_of
 from support.postgres.servers import wait_until
 
 PAGE = "docs/howto/production.md"
 
-APP = """
+APP = f"""
 import subprocess
 
-from pgq_sql import Client
-from pgq_sql.tasks import Tasks
-
-tasks = Tasks(Client())
-
+{code(PAGE, "python")}
 @tasks.task(queue="mails")
 def send() -> None:
     subprocess.run("touch started; until [ -e go ]; do sleep 0.02; done", shell=True, check=True)
@@ -37,6 +33,14 @@ tasks.schedule(send.prepare(), cron="@yearly")
 def run_commands(dsn, heading):
     for line in code(f"{PAGE}#{heading}", "sh").splitlines():
         pgq(dsn, *shlex.split(line)[1:])
+
+
+def attempts_and_hours(conn):
+    attempts, hours = conn.execute(
+        "select max_attempts, round(extract(epoch from mean) / 3600)"
+        " from pgq_sql.queues, pgq_sql.retry_window(queue)"
+    ).fetchone()
+    return f"runs {attempts} times in about {hours} hours"
 
 
 @pytest.fixture
@@ -53,14 +57,14 @@ def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, 
     run_commands(database, "Migrate in the deploy pipeline")
     run_commands(roles["shop_worker"], "Make sure that something sweeps")
 
-    run_sql(conn, f"{PAGE}#Set retry windows and retention", pause=0)
+    assert attempts_and_hours(conn) in text_of(PAGE)
 
 
 def test_the_sql_of_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn):
     for _ in range(2):
         conn.execute(code(f"{PAGE}#Migrate in the deploy pipeline", "sql"))
 
-    run_sql(conn, f"{PAGE}#Set retry windows and retention", pause=0)
+    assert attempts_and_hours(conn) in text_of(PAGE)
 
 
 def test_each_alert_query_detects_its_condition(conn, connect, roles):
@@ -97,7 +101,7 @@ def worker_command(source):
         return shlex.split(re.search(r"(?m)^ExecStart=(.*)", code(PAGE, "ini"))[1])
     if source == "container":
         dockerfile = code(PAGE, "dockerfile").replace(", \\\n", ",")
-        return [*json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1]), "--queue-metrics"]
+        return json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1])
     return shlex.split(code("docs/howto/connections.md#Connection poolers", "sh"))
 
 

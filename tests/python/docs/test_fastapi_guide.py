@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 import psycopg
 import pytest
-from httpx2 import post
+from httpx2 import request
 
 from support.commands.console import until_ctrl_c
 from support.install.releases import tree, versions
@@ -49,9 +49,10 @@ def serving(command, log):
         yield re.search(r"http://[\d.:]+", output())[0], output
 
 
-def order(address, curl):
+def send(address, curl):
     path = shlex.split(curl)[-1].removeprefix("localhost:8000")
-    return post(address + path, timeout=TIMEOUT, trust_env=False).raise_for_status().text
+    method = "POST" if "-X POST" in curl else "GET"
+    return request(method, address + path, timeout=TIMEOUT, trust_env=False).raise_for_status().text
 
 
 def test_the_page_shows_the_example():
@@ -77,10 +78,12 @@ def test_the_whole_page(project, empty_database):
     for command, expected in [*migrate, *session(f"{PAGE}#Test")]:
         run(command, expected)
 
-    (uvicorn, first_mail), (curl, response) = session(f"{PAGE}#Run the worker in the lifespan")
+    commands = session(f"{PAGE}#Run the worker in the lifespan")
+    (uvicorn, first_mail), (curl, response), (status_curl, status) = commands
     with serving(uvicorn, project / "with_worker.log") as (address, output):
-        assert order(address, curl) == response.strip()
+        assert send(address, curl) == response.strip()
         wait_until(lambda: shows(first_mail, output()), TIMEOUT)
+        wait_until(lambda: send(address, status_curl) == status.strip(), TIMEOUT)
 
     app = project / "app.py"
     app.write_text(app.read_text().replace("lifespan=lifespan", ""))
@@ -89,7 +92,7 @@ def test_the_whole_page(project, empty_database):
         serving(uvicorn, project / "without_worker.log") as (address, _),
         until_ctrl_c(worker, project / "worker.log") as output,
     ):
-        order(address, curl)
+        send(address, curl)
         wait_until(lambda: shows(second_mail, output()), TIMEOUT)
 
     with psycopg.connect(empty_database) as conn:

@@ -13,7 +13,7 @@ from support.pages import code
 POINTS = ("before", "after effect", "after save")
 
 
-@pytest.mark.parametrize("outage", [0, 2, 3])
+@pytest.mark.parametrize("outage", [0, 19, 20])
 @pytest.mark.parametrize("point", POINTS)
 @pytest.mark.parametrize("step", ["charge", "ship", "refund"])
 def test_an_order_is_never_both_refunded_and_shipped(
@@ -66,7 +66,7 @@ def test_an_order_is_never_both_refunded_and_shipped(
         client.redrive(queue="orders")
     drain(client, app["tasks"])
 
-    last = "refund" if outage == 3 else "ship"
+    last = "refund" if outage == 20 else "ship"
     assert list(dict.fromkeys(effects)) == ["charge", last]
     assert len(effects) == 2 + (crashes == ["after effect"])
     assert job.status() == ("dead" if last == "refund" else None)

@@ -14,15 +14,16 @@ from starlette.testclient import TestClient
 from pgq_sql import AsyncWorker, VersionMismatch
 from pgq_sql.testing import eager
 from support.install.install_methods import NEWEST
-from support.pages import code, write_files
+from support.pages import code, queue_statements, set_clock, write_files
 from support.postgres.servers import wait_until
 from support.worker.resources import WAIT_TIMEOUT, files, threads
 from support.worker.workers import kill
 
 FASTAPI, FLASK = "docs/howto/fastapi.md", "docs/howto/flask.md"
 ORDER = "/orders?email=ada@example.com"
-TABLE = "create table orders (id serial primary key, email text not null, receipt text not null)"
-QUEUES = "select pgq_sql.create_queue('mails'), pgq_sql.create_queue('reports')"
+STATUS = "/orders/1/receipt?email=ada@example.com"
+TABLE = "create table orders (id serial primary key, email text, receipt text, job_id bigint)"
+QUEUES = ";".join(queue_statements(FASTAPI))
 
 
 class Tasks:
@@ -90,10 +91,20 @@ class TestFastApi:
             wait_until(lambda: sent(shop) == [1, 2, 3, 4, 5], WAIT_TIMEOUT)
         asyncio.run(app.client.close())
         assert tasks.left == set()
-        assert threads() == []
+        wait_until(lambda: threads() == [], WAIT_TIMEOUT)  # the progress thread ends when idle
         assert {fd: name for fd, name in files().items() if before.get(fd) != name} == {}
         assert [one for one in caplog.records if one.levelno >= logging.WARNING] == []
         assert count(shop, "pgq_sql.jobs") == 0
+
+    def test_only_the_owner_sees_the_status_until_the_history_expires(self, app, shop):
+        with TestClient(app.app) as browser:
+            browser.post(ORDER)
+            wait_until(lambda: sent(shop) == [1], WAIT_TIMEOUT)
+            assert browser.get(STATUS).json()["result"] == "receipt for order 1"
+            assert browser.get(STATUS.replace("ada", "eve")).status_code == 404
+            assert browser.get(STATUS.replace("1", "2")).status_code == 404
+            set_clock(shop, "clock_timestamp()", 8 * 86400)
+            assert browser.get(STATUS).status_code == 410
 
     def test_a_request_that_fails_enqueues_nothing(self, app, shop):
         shop.execute("alter table orders add unique (email) deferrable initially deferred")
@@ -109,10 +120,10 @@ class TestFastApi:
         stop = AsyncWorker.stop
 
         @app.tasks.task(queue="mails")
-        async def slow(order_id: int) -> None:
+        async def slow(order_id: int) -> str:
             started.set()
             await asyncio.to_thread(stopping.wait, WAIT_TIMEOUT)
-            await send(order_id)
+            return await send(order_id)
 
         def stop_and_signal(worker, **options):
             stop(worker, **options)
@@ -150,7 +161,7 @@ class TestFastApi:
 
     def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
-        conn.execute("select pgq_sql.create_queue('reports')")  # a schedule's queue must exist
+        app.tasks._schedules.clear()  # a schedule's queue must exist
         with TestClient(app.app, raise_server_exceptions=False) as browser:
             assert browser.post(ORDER).status_code == 500
             assert count(conn, "orders") == 0

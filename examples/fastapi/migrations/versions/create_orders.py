@@ -13,6 +13,7 @@ def upgrade() -> None:
         sa.Column("id", sa.Integer, primary_key=True),
         sa.Column("email", sa.String, nullable=False),
         sa.Column("receipt", sa.String, nullable=False),
+        sa.Column("job_id", sa.BigInteger),
     )
 
 

@@ -10,9 +10,16 @@ down_revision = None  # in an existing project, the latest revision
 
 def upgrade() -> None:
     pgq_sql.alembic.upgrade(op, to="0008")
-    op.execute("""select pgq_sql.create_queue('mails', options => '{"retry_for": "1 day"}')""")
-    op.execute("""select pgq_sql.create_queue('reports', options => '{"retry_for": "1 hour"}')""")
+    op.execute("select pgq_sql.create_queue('mails')")
+    op.execute("""select pgq_sql.alter_queue('mails', keep_done => '7 days',
+        options => '{"retry_for": "1 day", "max_crashes": 6}')""")
 
 
 def downgrade() -> None:
-    pgq_sql.alembic.downgrade(op, from_="0008")
+    op.execute("""do $$ begin
+      lock table pgq_sql.jobs, pgq_sql.dead_jobs in share mode;
+      if exists (select from pgq_sql.jobs) or exists (select from pgq_sql.dead_jobs) then
+        raise exception 'removing pgq_sql would delete live or dead jobs';
+      end if;
+    end $$""")
+    pgq_sql.alembic.downgrade(op, to="base", from_="0008")  # deletes all queues and their history

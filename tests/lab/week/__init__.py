@@ -1,0 +1,1 @@
+"""Stages ordinary incidents against the set-ups that the manual prints."""

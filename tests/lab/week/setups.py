@@ -1,0 +1,91 @@
+"""Reads the settings of the queue, the task and the worker from each page."""
+
+import ast
+import json
+import re
+import runpy
+import shlex
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from functools import partial
+
+from support.pages import code, queue_statements, text_of
+
+QUEUE = ("outage", "outage in a step", "crashing job", "history", "missing queue")
+WORKER = (*QUEUE, "hanging calls", "deployments")
+ALL = (*WORKER, "removed schedule", "endless hang")
+CELERY = ("outage", "crashing job", "history", "missing queue", "deployments", "removed schedule")
+
+
+@dataclass(frozen=True)
+class Setup:
+    incidents: tuple[str, ...]
+    """Those for which the page prints the deciding settings."""
+    page: str
+    """The page whose commands and statements create the queues."""
+    task: dict[str, object]
+    """The arguments of the task's decorator."""
+    step_attempts: int
+    worker: list[str] = field(default_factory=list)
+    application: str | None = None
+    is_async: bool = False
+    is_celery: bool = False
+    django: dict | None = None
+    """The setting PGQ."""
+
+
+def read_setups(root):
+    """Return the set-ups of the manual in this source tree, by name."""
+    steps = re.search(r"max_attempts=(\d+)", text_of(f"{root}/docs/howto/steps.md"))
+    read = partial(_read, root, int(steps[1]))
+
+    production = read("docs/howto/production.md", ALL)
+    command = re.search(r"(?ms)^CMD (.*?\])", code(production.page, "dockerfile"))[1]
+    django = read("docs/howto/django.md#Start", WORKER)
+    settings = re.search(r"(?s)# settings.py(.*?)```", text_of(django.page))[1]
+    exec(settings, names := {"INSTALLED_APPS": []})
+    return {
+        "README": read("README.md", WORKER),
+        "Python tutorial": read("docs/start/python.md", WORKER),
+        "SQL tutorial": read("docs/start/sql.md", QUEUE),
+        "Alembic": read("docs/howto/alembic.md", QUEUE),
+        "FastAPI": replace(read("docs/howto/fastapi.md", ALL), is_async=True),
+        "Flask": read("docs/howto/flask.md", WORKER),
+        "Celery": replace(read("docs/howto/celery.md", CELERY), is_celery=True),
+        "Django": replace(django, django=names.get("PGQ", {})),
+        "Django example": replace(
+            read("examples/django/shop/tasks.py", WORKER),
+            worker=_worker_flags(text_of(f"{root}/examples/README.md#Django")),
+            django=runpy.run_path(f"{root}/examples/django/mysite/settings.py").get("PGQ", {}),
+        ),
+        "production, systemd": production,
+        "production, container": replace(
+            production, worker=json.loads(command.replace("\\\n", ""))[3:]
+        ),
+    }
+
+
+def _read(root, step_attempts, path, incidents):
+    text = text_of(page := f"{root}/{path}")
+    application = re.search(r'= Tasks\(.*application="(\w+)"', text)
+    return Setup(
+        incidents,
+        page,
+        _task_options(page),
+        step_attempts,
+        _worker_flags(text),
+        application and application[1],
+    )
+
+
+def _task_options(page):
+    """Return the options of the page's first task, or else only the last queue that it sets up."""
+    if not (found := re.search(r"(?m)^@(?:tasks|app)\.(task\(.*\))", text_of(page))):
+        return {"queue": queue_statements(page)[-1].split("'")[1]}
+    keywords = ast.parse(found[1], mode="eval").body.keywords
+    return {one.arg: eval(ast.unparse(one.value), {"timedelta": timedelta}) for one in keywords}
+
+
+def _worker_flags(text):
+    found = re.search(r"pgq worker(?: \w+:tasks)?([^`\n]*)", text)
+    return [one for one in shlex.split(found[1]) if one != "--until-idle"] if found else []
