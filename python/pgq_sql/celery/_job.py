@@ -8,6 +8,7 @@ from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any
 
+from .. import Consumer
 from ..tasks import Task, Tasks, current_job
 from ._base import BaseTask
 from ._stored import Outcomes
@@ -25,6 +26,13 @@ def eager_outcomes() -> Iterator[Outcomes]:
         _eager_outcomes.reset(token)
 
 
+class _RetryingCrashes(Consumer[Any]):
+    """Every exception of a task is final, but the crash of its child process is not."""
+
+    def _for_crash(self) -> Consumer[Any]:
+        return Consumer(self.handler)
+
+
 def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
     """Register and return the typed task whose jobs run `task`."""
 
@@ -35,7 +43,7 @@ def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
 
     # A child process imports this module, and a reload is recognised by both names.
     handler.__module__, handler.__qualname__ = task.__module__, type(task).__name__
-    return tasks.task(
+    typed = tasks.task(
         task.name,
         queue=task.queue or "default",
         dead_letter_on=(Exception, SystemExit),
@@ -43,3 +51,6 @@ def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
         # A further attempt would repeat a task that has exceeded its limit.
         max_attempts=1 if task.time_limit else None,
     )(handler)
+    if not task.time_limit:
+        typed._consumer = _RetryingCrashes(handler, dead_letter_on=typed._consumer.dead_letter_on)
+    return typed

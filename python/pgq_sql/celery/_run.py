@@ -42,7 +42,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     )
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
-        job._state.convert_result = partial(_encode_for_own_ack, task, job, saved)
+        job._state.convert_ack_result = partial(_encode_result, task, job, saved)
     encoded: object = None
 
     def keep_result(value: object) -> None:
@@ -132,14 +132,6 @@ def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object)
         # and this note tells a handle that there was one.
         saved.note_result()
     return encoded
-
-
-def _encode_for_own_ack(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> object:
-    """Like `_encode_result`, but an invalid result does not roll back the task's transaction."""
-    try:
-        return _encode_result(task, job, saved, value)
-    except Exception as error:
-        return _drop_result(job, error)
 
 
 def _drop_result(job: RunningJob, error: Exception) -> dict[str, Any]:

@@ -57,7 +57,7 @@ def misplaced_option(name: str) -> str | None:
     if name in {*EnqueueOptions.__annotations__, "conn", "autocommit", "children", "on_failure"}:
         return f"{rule}. Write task.using({name}=...).enqueue(...)."
     if advice := _advice(name):
-        return f"{rule}, and using() takes the options. For the option {name}, {advice}."
+        return f"{rule}. If you meant the option {name}, {advice}."
     return None
 
 

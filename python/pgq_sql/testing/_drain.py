@@ -111,7 +111,7 @@ def drain(
     lifespan starts and ends with the drain.
 
     `queues` holds the names or patterns of the queues to drain, as in `Tasks.worker`. The default
-    is those of the handlers or tasks, without a queue that only `using(queue=...)` names.
+    is those of the handlers or tasks. It omits a queue that is named only in `using(queue=...)`.
 
     With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
     tasks until it ends. The default is their default connection, if that has an open transaction.

@@ -302,7 +302,7 @@ def run(options):
         arguments = [local.get(word, word) for word in json.loads(command)[1:]]
         (folder / "app.py").write_text(APP)
         environ = os.environ | {"PGQ_DSN": server.dsn(conn.info.dbname, *roles["shop_worker"])}
-        command = [sys.executable, "-m", "pgq_sql", *arguments]
+        command = [sys.executable, "-m", "pgq_sql", *arguments, "--queue-metrics"]
         worker = stack.enter_context(running(command, folder / "worker", cwd=folder, env=environ))
 
         rules = (ROOT / "examples" / "prometheus" / "alerts.yml").read_text()

@@ -48,9 +48,9 @@ def endless_hang(stage):
 
 def crashing_job(stage):
     worker = begin(stage, "crash")
-    stage.until(lambda: not worker.is_alive() or stage.count("start_crash") > 2)
+    stage.until(lambda: not worker.is_alive() or stage.count("start_crash") > 2, 60)
     if worker.is_alive():
-        return True  # only its child processes die
+        return not stage.is_empty()  # only its child processes die, and the job is retried
     for _ in range(5):
         stage.expire_leases()
         if stage.is_empty():

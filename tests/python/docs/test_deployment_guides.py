@@ -101,7 +101,7 @@ def worker_command(source):
         return shlex.split(re.search(r"(?m)^ExecStart=(.*)", code(PAGE, "ini"))[1])
     if source == "container":
         dockerfile = code(PAGE, "dockerfile").replace(", \\\n", ",")
-        return json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1])
+        return [*json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1]), "--queue-metrics"]
     return shlex.split(code("docs/howto/connections.md#Connection poolers", "sh"))
 
 

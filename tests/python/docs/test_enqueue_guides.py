@@ -10,13 +10,14 @@ from sqlalchemy.orm import Session
 
 from pgq_sql.tasks import current_job
 from pgq_sql.testing import drain, drain_on_wait
-from support.pages import code, run_sql, set_clock
+from support.pages import code, create_queues, run_sql, set_clock
 
 
 @pytest.fixture
 def app(database, monkeypatch):
     """The names of the set-up to which the guides link."""
     monkeypatch.setenv("PGQ_DSN", database)
+    create_queues("docs/howto/enqueue.md#Set up", database)
     run_python("enqueue.md#Set up", names := {})
     with names["client"]:
         yield names

@@ -146,3 +146,34 @@ def test_a_celery_handle_reads_the_result(client, caplog):
 
     assert [one.result for one in handles] == [Decimal(3), None]
     assert not late_results(caplog)
+
+
+@pytest.mark.parametrize("value", ["x", {"a": 1}, [1]])
+def test_a_celery_handle_reads_a_plain_result_as_atomic_ack_stores_it(client, value):
+    @App(Tasks(client)).task(queue="q")
+    def total(): ...
+
+    handle = total.delay()
+    (job,) = client.claim("q", "me")
+    client.ack(job.job_id, job.token, value)
+
+    assert handle.get(0) == value
+
+
+async def ack_in_transaction(job, value):
+    if isinstance(job, RunningJob):
+        with job.transaction() as conn:
+            job.ack(conn=conn, result=value)
+    else:
+        async with job.transaction() as conn:
+            await job.ack(conn=conn, result=value)
+    return value
+
+
+def test_an_ack_in_the_transaction_of_the_job_gives_it_the_result(mode, client, caplog):
+    job_id = mode.enqueue(client, ack_in_transaction, 4)
+
+    assert mode.run(client).acked == 1
+
+    assert client.get_result(job_id).result == 4
+    assert not late_results(caplog)

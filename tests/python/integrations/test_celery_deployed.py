@@ -55,9 +55,10 @@ def dsn_with(role, conn):
     return make
 
 
-def worker(dsn, folder):
+def worker(dsn, folder, *flags):
     env = {**os.environ, "PGQ_DSN": dsn}
-    return start_module("pgq_sql.cli", ["worker", f"{MODULE}:tasks"], folder, cwd=folder, env=env)
+    arguments = ["worker", f"{MODULE}:tasks", *flags]
+    return start_module("pgq_sql.cli", arguments, folder, cwd=folder, env=env)
 
 
 def test_worker_runs_both_kinds_with_headers_and_middleware(shop, dsn_with, tmp_path):
@@ -89,6 +90,14 @@ def test_crash_keeps_the_retries_and_their_arguments(shop, database, conn, tmp_p
     # Shorten the lease of the killed worker.
     conn.execute("select pgq_sql.heartbeat(id, token, '1 second') from pgq_sql.job")
     with worker(database, tmp_path), pytest.raises(OSError, match="down"):
+        handle.get(60)
+    runs = (tmp_path / "runs").read_text().splitlines()
+    assert runs == [f"retry {n}, page {10 + n}" for n in (0, 1, 1, 2)]
+
+
+def test_a_job_runs_again_after_the_crash_of_a_child_process(shop, database, tmp_path):
+    handle = shop.crash_in_first_retry.delay(10)
+    with worker(database, tmp_path, "--processes", "1"), pytest.raises(OSError, match="down"):
         handle.get(60)
     runs = (tmp_path / "runs").read_text().splitlines()
     assert runs == [f"retry {n}, page {10 + n}" for n in (0, 1, 1, 2)]

@@ -13,7 +13,7 @@ from ._children import acked_for_rerun
 from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
 from ._outcomes import JobWaiting
-from ._results import ACKED_WITHOUT_RESULT, log_dropped_result
+from ._results import ACKED_WITHOUT_RESULT, encode_given, log_dropped_result
 from ._sync_and_async import resolved
 
 FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
@@ -25,6 +25,17 @@ def calls_on(job: HeldJob, conn: object) -> FunctionCall:
     return partial(database_of(context_of(job).client).call, conn)
 
 
+async def ack_on(job: HeldJob, conn: object, value: object) -> None:
+    """Implement `job.ack(conn=conn, result=value)`."""
+    require_may_ack([job])
+    result = encode_given(job, value, job._state.convert_ack_result)
+    if conn is not None and conn is job._state.conn:
+        # The end of the job's own transaction acks it, and a second ack would fail.
+        job._state.transaction_result = result
+    else:
+        await ack_in([job], calls_on(job, conn), result)
+
+
 async def ack_in(
     jobs: Sequence[HeldJob], call: FunctionCall, result: JsonText | None = None
 ) -> None:
@@ -33,17 +44,22 @@ async def ack_in(
     if any(progresses):
         # History keeps the last progress only if it is written before the ack.
         await resolved(call("heartbeat_many", ids_and_tokens(jobs) | {"progresses": progresses}))
-    if len(jobs) > 1 and all(job._state.keep_done is None for job in jobs):
+    if len(jobs) > 1 and all(map(_is_plain, jobs)):
         rows = await resolved(call("ack_many", ids_and_tokens(jobs)))
         for job, row in zip(jobs, rows, strict=True):
             _require_acked(job, row[2])
     else:
         for job in sorted(jobs, key=lambda job: job.key):  # rows must be locked in id order
             if not await acked_for_rerun(job, call):
-                acking = _ack(job, call) if result is None else _ack_with(result, job, call)
+                text = result or job._state.transaction_result
+                acking = _ack(job, call) if text is None else _ack_with(text, job, call)
                 _require_acked(job, await acking)
     for job in jobs:
         job._claim.apply(Event.SEND_ACK)
+
+
+def _is_plain(job: HeldJob) -> bool:
+    return job._state.keep_done is None and job._state.transaction_result is None
 
 
 async def _ack(job: HeldJob, call: FunctionCall) -> str:

@@ -63,6 +63,10 @@ class ConsumerOptions:
         """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
         return self
 
+    def _for_crash(self) -> Any:
+        """Return the consumer whose `dead_letter_on` applies to the crash of a child process."""
+        return self
+
     def _result_for_none(self, job: Job) -> object:  # noqa: ARG002
         """Return the result to store if the handler returns None."""
         return None

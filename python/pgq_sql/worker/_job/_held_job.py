@@ -127,6 +127,10 @@ class HandlerState:
     """The argument of `keep_for`, which applies to any ack of this attempt."""
     convert_result: Callable[[object], object] | None = None
     """Converts a return value of the running task to the job's result."""
+    convert_ack_result: Callable[[object], object] | None = None
+    """Replaces `convert_result` for the argument of `ack`, but not for Django's `atomic_ack`."""
+    transaction_result: JsonText | None = None
+    """The result with which the open `job.transaction()` will ack the job."""
     gave_result: bool = False
     """Whether the handler has passed a result to its own ack."""
     progress: JsonText | None = None

@@ -17,11 +17,10 @@ from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
 from ...models import Child
-from ._ack import ack_in, calls_on, require_may_ack
+from ._ack import ack_on
 from ._frozen import constructor
 from ._held_job import HeldJob, WorkerContext, context_of, open_connection
 from ._progress import read_progress, send_progress
-from ._results import encode_given
 from ._sync_and_async import run_blocking
 from ._transaction import async_transaction, transaction
 
@@ -52,11 +51,11 @@ class RunningJob(HeldJob):
         The ack commits with the rest of the transaction, which may belong to SQLAlchemy or Django.
         Make it the last statement. Then either commit and return, or roll back and raise.
 
-        A value that the handler returns afterwards is not stored. Pass it as `result`, which is
-        converted and checked like a return value.
+        A value that the handler returns afterwards is not stored, so also pass it as `result`. It
+        is converted and checked like a return value. In a `transaction` block, pass that block's
+        connection.
         """
-        require_may_ack([self])
-        run_blocking(ack_in([self], calls_on(self, conn), encode_given(self, result)))
+        run_blocking(ack_on(self, conn, result))
 
     def set_progress(self, value: object) -> bool:
         """Report any JSON value as the job's progress, without waiting for the database.
@@ -220,8 +219,7 @@ class AsyncRunningJob(HeldJob):
 
     async def ack(self, *, conn: AsyncJoinable, result: object = ...) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
-        require_may_ack([self])
-        await ack_in([self], calls_on(self, conn), encode_given(self, result))
+        await ack_on(self, conn, result)
 
     def set_progress(self, value: object) -> bool:
         """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""

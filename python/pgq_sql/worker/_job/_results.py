@@ -7,6 +7,7 @@ done and a retry would repeat it.
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 
 from ..._db._statements import JsonText
@@ -18,13 +19,16 @@ ACKED_WITHOUT_RESULT = "acked without result"
 """The outcome of `settle_and_claim` for a result that is too large."""
 
 
-def encode_given(job: HeldJob, value: object) -> JsonText | None:
+def encode_given(
+    job: HeldJob, value: object, convert: Callable[[object], object] | None = None
+) -> JsonText | None:
     """Return the result of a handler's own ack, as if the handler had returned `value`."""
     if value is ...:  # the ack has no result
         return None
     if isinstance(value, BaseException):
         raise value  # a handler may return its failure
-    convert, job._state.gave_result = job._state.convert_result, True
+    job._state.gave_result = True
+    convert = convert or job._state.convert_result
     return encode_result(job, convert(value) if convert else value)
 
 

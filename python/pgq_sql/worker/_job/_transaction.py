@@ -101,7 +101,7 @@ def _tracked(
         raise
     finally:
         for job in jobs:
-            job._state.conn = None
+            job._state.conn = job._state.transaction_result = None
 
 
 @contextmanager

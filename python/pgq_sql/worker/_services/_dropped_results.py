@@ -37,7 +37,8 @@ class DroppedResults:
         log_job(
             logging.WARNING,
             job,
-            "result dropped: the handler returned it after its own ack. To store it, call"
+            "result dropped: the handler returned it after its own ack. To store it, use Django's"
+            " atomic_ack as a decorator, or also pass it to"
             " job.ack(conn=..., result=...)%s",
             "" if is_kept else ". Ignore this if the job has no keep_done",
             logger=self._access.log,
