@@ -22,7 +22,7 @@ from pathlib import Path
 from bench.compare import RECOMMENDED, TREE, schema_script
 from bench.harness.contenders import PAYLOAD, bare_insert
 from bench.harness.server import Server
-from pgq_sql._db._launcher import Cluster, as_account, find_bindir
+from pgq_sql._local_server._launcher import Cluster, as_account, find_bindir
 
 CALLS = 11
 WARM_UP = 7

@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from statistics import median
 
-from pgq_sql._db._launcher import Cluster
+from pgq_sql._local_server._launcher import Cluster
 
 PGQ = str(Path(sys.executable).with_name("pgq"))
 COMMANDS = {"import psycopg": (sys.executable, "-c", "import psycopg"), "pgq stats": (PGQ, "stats")}

@@ -57,7 +57,7 @@ def pytest_fixture_setup(fixturedef: pytest.FixtureDef[Any]) -> Generator[None, 
 @pytest.fixture(scope="session")
 def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
     """A connection string whose role may create databases. Override it to supply a server."""
-    from pgq_sql._db._launcher import installations, unusable_installations
+    from pgq_sql._local_server._launcher import installations, unusable_installations
     from pgq_sql.testing import _servers
 
     dsn = _configured_dsn(request.config)

@@ -8,7 +8,7 @@ from typing import Any
 
 import psycopg
 
-from pgq_sql._db._launcher import Cluster
+from pgq_sql._local_server._launcher import Cluster
 from pgq_sql._schema._install import migrate
 
 MODULE = Path(__file__).resolve().parents[1] / "python/pgq_sql/_sql_interface/_catalog.py"

@@ -13,7 +13,7 @@ import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 
-from pgq_sql._db._launcher import (
+from pgq_sql._local_server._launcher import (
     LIBPQ_VARIABLES,
     MIN_MAJOR,
     embedded_bindir,

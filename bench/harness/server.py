@@ -16,7 +16,7 @@ from urllib.parse import quote, urlencode
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql._db._launcher import Cluster, find_bindir
+from pgq_sql._local_server._launcher import Cluster, find_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
 CONNECTIONS = 220

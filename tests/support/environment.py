@@ -7,7 +7,7 @@ import tempfile
 from contextlib import suppress
 from fnmatch import fnmatchcase
 
-from pgq_sql._db._launcher import PLAIN_PATH, postgres_variables
+from pgq_sql._local_server._launcher import PLAIN_PATH, postgres_variables
 
 LOCALE = "en_US.UTF-8" if sys.platform == "darwin" else "C.UTF-8"
 

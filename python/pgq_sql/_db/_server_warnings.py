@@ -11,8 +11,8 @@ from typing import Any
 
 from psycopg.errors import Diagnostic
 
+from .._loggers import safe_logger
 from .._text._controls import escape_message
-from .._text._loggers import safe_logger
 
 log = safe_logger("pgq_sql.client")
 log.addFilter(escape_message)

@@ -14,7 +14,7 @@ from django.conf import settings
 from django.core import mail
 
 from .._addon_support._django_locale import with_locale
-from .._text._loggers import chain, reporting_errors
+from .._loggers import chain, reporting_errors
 from .._text._task_names import shown_task
 from ._connections import this_thread
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import psycopg
 from psycopg import sql
 
-from .._db._launcher import Cluster, NoServer, installations
+from .._local_server._launcher import Cluster, NoServer, installations
 from .._schema import _install
 from ._admin import add_shard, install
 

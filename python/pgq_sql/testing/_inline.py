@@ -6,7 +6,7 @@ import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from .._text._loggers import safe_logger
+from .._loggers import safe_logger
 from ..client import AsyncClient, Client
 from ..client._internal import joining
 from ..errors import QueueNotFound

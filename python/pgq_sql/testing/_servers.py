@@ -13,7 +13,7 @@ import psycopg
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict
 
-from .._db._launcher import Cluster
+from .._local_server._launcher import Cluster
 
 # Test data need not survive a power failure.
 NON_DURABLE = {"fsync": "off", "full_page_writes": "off", "synchronous_commit": "off"}

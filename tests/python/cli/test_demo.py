@@ -14,7 +14,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql._db import _launcher
+from pgq_sql._local_server import _launcher
 from pgq_sql.cli import main
 from pgq_sql.cli._commands.demo import _server, _work
 from pgq_sql.cli._commands.demo._work import LineCounts, count_lines, standard_library

@@ -11,7 +11,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client, Consumer, Retry, Unreadable, Worker
-from pgq_sql._db._launcher import embedded_bindir, find_bindir
+from pgq_sql._local_server._launcher import embedded_bindir, find_bindir
 from pgq_sql.testing import drain
 from support.install.upgrade import migrate, value
 from support.postgres.servers import wait_until

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, LiteralString
 import psycopg
 import pytest
 
-from pgq_sql._db._launcher import installations
+from pgq_sql._local_server._launcher import installations
 from pgq_sql._schema import _releases
 from support.fixtures import CHOICE
 from support.install import plain_sql

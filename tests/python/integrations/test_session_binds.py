@@ -16,7 +16,7 @@ from sqlalchemy.orm import (
 )
 
 from pgq_sql import AsyncClient
-from pgq_sql._db import _session_owners
+from pgq_sql._watched_transactions import _session_owners
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
 from support.client.drivers import url

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql._db import _launcher
+from pgq_sql._local_server import _launcher
 from pgq_sql.testing import _servers
 from support.fixtures import CHOICE
 from support.pages import text_of

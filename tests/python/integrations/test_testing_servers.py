@@ -10,7 +10,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from pgq_sql._db._launcher import LIBPQ_VARIABLES, Cluster
+from pgq_sql._local_server._launcher import LIBPQ_VARIABLES, Cluster
 from pgq_sql._schema import _install
 from pgq_sql.testing import _servers
 from pgq_sql.testing._install_slots import LOCKS_PER_INSTALLATION, count_slots, install_slot

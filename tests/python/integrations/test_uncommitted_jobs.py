@@ -17,9 +17,9 @@ from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, cre
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from pgq_sql import AsyncClient, Client
-from pgq_sql._db import _session_owners
-from pgq_sql._db._launcher import Cluster
+from pgq_sql._local_server._launcher import Cluster
 from pgq_sql._schema._install import migrate
+from pgq_sql._watched_transactions import _session_owners
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
 from support.client.drivers import url
@@ -322,13 +322,13 @@ def test_fixtures_without_an_open_transaction_are_silent(client, engine, lost):
 def test_a_client_ignores_sqlalchemy_1(database, monkeypatch):
     monkeypatch.delattr("sqlalchemy.Connection")
     monkeypatch.setattr("threading.active_count", lambda: 1)
-    monkeypatch.setattr("pgq_sql._db._session_owners._listen", pytest.fail)
+    monkeypatch.setattr("pgq_sql._watched_transactions._session_owners._listen", pytest.fail)
     with Client(database) as client:
         assert client.schema_version()
 
 
 def test_a_client_adds_no_listener_beside_other_threads(database, monkeypatch):
-    monkeypatch.setattr("pgq_sql._db._session_owners._listen", pytest.fail)
+    monkeypatch.setattr("pgq_sql._watched_transactions._session_owners._listen", pytest.fail)
     with ThreadPoolExecutor(1) as pool:
         pool.submit(int).result()  # the thread stays until the pool is closed
         with Client(database) as client:

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import ensure_server
-from pgq_sql._db._launcher import LIBPQ_VARIABLES, Installation
+from pgq_sql._local_server._launcher import LIBPQ_VARIABLES, Installation
 
 
 @pytest.fixture(autouse=True)

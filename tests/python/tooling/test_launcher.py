@@ -8,8 +8,14 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from pgq_sql._db import _launcher
-from pgq_sql._db._launcher import Cluster, LaunchError, NoServer, find_bindir, installations
+from pgq_sql._local_server import _launcher
+from pgq_sql._local_server._launcher import (
+    Cluster,
+    LaunchError,
+    NoServer,
+    find_bindir,
+    installations,
+)
 
 
 @pytest.fixture

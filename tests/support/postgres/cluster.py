@@ -9,7 +9,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, router
-from pgq_sql._db._launcher import installations
+from pgq_sql._local_server._launcher import installations
 from support.fixtures import dbname_of
 from support.postgres.servers import Choice, Server, wait_until
 

@@ -15,8 +15,8 @@ from types import ModuleType
 
 from pytest_postgresql import factories
 
-from pgq_sql._db._launcher import Cluster, _private_directory, embedded_bindir
-from pgq_sql._db._watchdog import start_watchdog
+from pgq_sql._local_server._launcher import Cluster, _private_directory, embedded_bindir
+from pgq_sql._local_server._watchdog import start_watchdog
 from support.postgres.servers import SETTINGS, Login, tmpfs
 
 SHARED_SETTINGS = SETTINGS | {

@@ -15,8 +15,8 @@ from typing import Literal
 
 import psycopg
 
-from pgq_sql._db._launcher import as_account, installations, run_as
-from pgq_sql._db._watchdog import start_watchdog
+from pgq_sql._local_server._launcher import as_account, installations, run_as
+from pgq_sql._local_server._watchdog import start_watchdog
 from support.postgres.servers import Choice, Server, wait_until
 
 Mode = Literal["fast", "immediate"]

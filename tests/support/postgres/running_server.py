@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from pgq_sql._db._conninfo import CONNECT_TIMEOUT
-from pgq_sql._db._launcher import LIBPQ_VARIABLES, MIN_MAJOR
+from pgq_sql._local_server._launcher import LIBPQ_VARIABLES, MIN_MAJOR
 
 MAX_PROCESSES = 4
 """With PostgreSQL's default settings, more would run out of locks or connections."""

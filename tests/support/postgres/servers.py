@@ -18,7 +18,7 @@ from urllib.parse import quote
 import psycopg
 from psycopg import sql
 
-from pgq_sql._db._launcher import (
+from pgq_sql._local_server._launcher import (
     LIBPQ_VARIABLES,
     Cluster,
     NoServer,

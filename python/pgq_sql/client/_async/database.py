@@ -21,11 +21,11 @@ from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
 from ..._db._server_warnings import logging_warnings
-from ..._db._session_owners import observe_sessions
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
-from ..._db._uncommitted import note_jobs
 from ..._sql_interface import _capabilities
+from ..._watched_transactions._session_owners import observe_sessions
+from ..._watched_transactions._uncommitted import note_jobs
 from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 import django
 from asgiref.sync import async_to_sync
 
-from ..._text._loggers import safe_logger
+from ..._loggers import safe_logger
 from ._api import base, signals
 
 _EXCEPTIONS = {

@@ -9,8 +9,8 @@ from sqlalchemy import event, inspect
 from sqlalchemy.exc import InvalidRequestError
 from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 
-from ..._db._uncommitted import remember_jobs
-from ..._text._loggers import safe_logger
+from ..._loggers import safe_logger
+from ..._watched_transactions._uncommitted import remember_jobs
 
 log = safe_logger("pgq_sql.testing")
 

@@ -9,8 +9,8 @@ from contextlib import suppress
 
 from starlette.requests import Request
 
+from ..._loggers import safe_logger
 from ..._text._controls import escape_message
-from ..._text._loggers import safe_logger
 from .._common._outcomes import Result, summaries
 from ._security import basic_credentials
 

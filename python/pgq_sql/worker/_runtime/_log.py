@@ -6,8 +6,8 @@ import logging
 from types import TracebackType
 from typing import TypeAlias
 
+from ..._loggers import safe_logger
 from ..._text._controls import escape_message, escaped
-from ..._text._loggers import safe_logger
 from ..._text._task_names import shown_task
 from ...models import Job
 from ._encoded import decoded

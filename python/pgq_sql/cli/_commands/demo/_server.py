@@ -10,7 +10,7 @@ from pathlib import Path
 
 import psycopg
 
-from ...._db._launcher import LIBPQ_VARIABLES, Cluster, postgres_variables
+from ...._local_server._launcher import LIBPQ_VARIABLES, Cluster, postgres_variables
 from ...._schema import _install
 from ...._schema._releases import BASE
 from ....errors import PgqError

@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet, ref
 
-from ._session_binds import listed_binds
+from .._db._session_binds import listed_binds
 
 _first_session: WeakKeyDictionary[Any, ref[Any]] = WeakKeyDictionary()
 """The first session that has used each transaction of a Connection."""

@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from .._db._caller_transaction import sqlalchemy_object
+from .._db._session_binds import connection_of
 from .._text._task_names import shown_task
 from ..models import Enqueued, Outcome, TreeJob
-from ._caller_transaction import sqlalchemy_object
-from ._session_binds import connection_of
 from ._session_owners import observe_sessions, owner_of, owns_transaction
 from ._watched_connection import Uncommitted, is_idle, watch
 

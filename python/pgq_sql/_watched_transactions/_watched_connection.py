@@ -14,7 +14,7 @@ from weakref import WeakKeyDictionary, ref
 
 from psycopg.pq import TransactionStatus
 
-from ._server_warnings import log
+from .._db._server_warnings import log
 
 MAX_NAMED = 10
 _INFO_KEY = "pgq_sql.uncommitted"

@@ -1,0 +1,1 @@
+"""Runs a local PostgreSQL server for the demo, tests and benchmarks."""
