@@ -19,6 +19,7 @@ To save time, the experiment skips the delays of retries, shortens timeouts and 
 workers, and starts one child process instead of four.
 """
 
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -50,7 +51,11 @@ def run(options):
             with setting_up:  # the page's commands run in this process
                 stage = Stage(setups[page], server.dsn(name, server.owner))
             with stage:
-                return INCIDENTS[incident](stage)
+                try:
+                    return INCIDENTS[incident](stage)
+                except AssertionError as error:  # the page's set-up runs no job at all
+                    print(f"{page}, {incident}: {error}", file=sys.__stdout__)
+                    return False
 
     with open_server(options.pg) as server, server.database(prefix="lab") as template:
         install(server.dsn(template, server.owner))
