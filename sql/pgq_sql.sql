@@ -25,6 +25,7 @@ declare
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
   has_objects boolean;
+  has_queue boolean;
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -56,6 +57,11 @@ begin
   end;
 
   select pg_get_userbyid(nspowner) into owner from pg_namespace where nspname = target;
+  has_queue := exists (
+    select from pg_namespace n
+    where n.nspname = target and n.oid in (
+      select typnamespace from pg_type where typname = 'claimed_job'
+      union all select pronamespace from pg_proc where proname = '_finish_release'));
   if owner is null then
     begin
       execute format('create schema %I', target);
@@ -71,7 +77,18 @@ begin
     raise exception 'schema % belongs to %, not to %',
       quote_ident(target), quote_ident(owner), quote_ident(current_user)
       using errcode = 'insufficient_privilege',
-        hint = format('Connect as %I or use SET ROLE, or install into another schema.', owner);
+        -- No role can connect as pg_database_owner, which owns public by default.
+        hint = format(case
+          when owner <> 'pg_database_owner' then
+            'Connect as %1$I or use SET ROLE, or install into another schema.'
+          when has_queue then
+            'Connect as %2$I with PGOPTIONS=''-c role=%1$I''. In an Alembic revision, instead '
+            'execute "set role %1$I" before the call and "reset role" after it.'
+          else 'Install into another schema. Or connect as %2$I, and first run: '
+            'alter schema %3$I owner to %2$I;' end,
+          owner,
+          (select pg_get_userbyid(datdba) from pg_database where datname = current_database()),
+          target);
   end if;
 
   -- The functions run as their owner and resolve names in this schema. A role that can create
@@ -104,8 +121,9 @@ begin
   perform set_config('pgq_install.search_path', current_setting('search_path'), true);
   perform set_config('search_path', format('%I, pg_temp', target), true);
 
-  -- Every install method records the release in Alembic's version table.
-  if to_regclass(format('%I.alembic_version', target)) is not null then
+  -- Every install method records the release in Alembic's version table. Without a queue, that
+  -- table is an application's and may be unreadable; state.sql rejects it.
+  if has_queue and to_regclass(format('%I.alembic_version', target)) is not null then
     execute format('select string_agg(version_num, '', '' order by version_num)
       from %I.alembic_version', target) into release;
   end if;
@@ -160,8 +178,8 @@ begin
         using errcode = 'JQ006',
           detail = 'it has a table alembic_version, but no queue',
           hint = format('Choose another schema name. Or set version_table="app_version" in your '
-            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
-            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
+            'env.py, and run: alter table if exists %1$I.alembic_version rename to app_version; '
+            'alter index if exists %1$I.alembic_version_pkc rename to app_version_pkc;', target);
     end if;
     return;
   end if;

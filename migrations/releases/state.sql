@@ -25,8 +25,8 @@ begin
         using errcode = 'JQ006',
           detail = 'it has a table alembic_version, but no queue',
           hint = format('Choose another schema name. Or set version_table="app_version" in your '
-            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
-            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
+            'env.py, and run: alter table if exists %1$I.alembic_version rename to app_version; '
+            'alter index if exists %1$I.alembic_version_pkc rename to app_version_pkc;', target);
     end if;
     return;
   end if;

@@ -35,7 +35,7 @@ begin
 end $$;"""
 
 # Every release has this type and this function, whatever the schema is called.
-_QUEUE_SCHEMAS = """
+QUEUE_SCHEMAS = """
     select t.typnamespace
     from pg_catalog.pg_type t
     join pg_catalog.pg_proc p on p.pronamespace = t.typnamespace
@@ -49,14 +49,14 @@ _TABLES = f"""
     left join pg_catalog.pg_inherits i on i.inhrelid = c.oid
     join pg_catalog.pg_class root
       on root.oid = coalesce(pg_partition_root(c.oid), i.inhparent, c.oid)
-    where c.relkind in ('r', 'p') and n.oid in ({_QUEUE_SCHEMAS})"""  # noqa: S608
+    where c.relkind in ('r', 'p') and n.oid in ({QUEUE_SCHEMAS})"""  # noqa: S608
 
 _VERSION_TABLE_SCHEMA = f"""
     select n.nspname
     from unnest(current_schemas(false)) with ordinality path (name, ordinal)
     join pg_catalog.pg_namespace n on n.nspname = path.name
     left join pg_catalog.pg_class c on c.relnamespace = n.oid and c.relname = 'alembic_version'
-    where n.oid not in ({_QUEUE_SCHEMAS})
+    where n.oid not in ({QUEUE_SCHEMAS})
     order by c.oid is null, path.ordinal
     limit 1"""  # noqa: S608
 

@@ -2,8 +2,10 @@
 
 import io
 import logging
+import re
 import sys
 from datetime import timedelta
+from types import SimpleNamespace
 
 import psycopg
 import pytest
@@ -15,15 +17,18 @@ from psycopg import sql
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
+from pgq_sql.alembic import configure
 from support.install.install_methods import (
     NEWEST,
     ODD_SCHEMA,
     alembic,
     application,
+    pgq,
     psql,
     revision,
     run,
 )
+from support.postgres.servers import SINGLE_FILE
 
 ENV = """\
 from alembic import context
@@ -39,6 +44,35 @@ with given["engine"].connect() as connection:
         context.run_migrations()
 """
 INSTALL = f"pgq_sql.alembic.upgrade(op, to={NEWEST!r})"
+READS_REVISION = """\
+import os, sys, psycopg, sqlalchemy as sa
+from alembic.migration import MigrationContext
+from alembic.util import CommandError
+
+engine = sa.create_engine(
+    "postgresql+psycopg://",
+    creator=lambda: psycopg.connect(os.environ["PGQ_DSN"], options="-c search_path=pgq_sql"),
+    poolclass=sa.NullPool,
+)
+
+def is_rejected(**options):
+    with engine.connect().execution_options(**options) as connection:
+        try:
+            MigrationContext.configure(connection).get_current_revision()
+        except CommandError:
+            return True
+
+def count_calls():
+    events = []
+    with engine.connect() as connection:
+        def record(frame, event, _):
+            if "psycopg" not in frame.f_code.co_filename:
+                events.append(event)
+        sys.setprofile(record)
+        connection.execute(sa.select(sa.literal(1)))
+        sys.setprofile(None)
+    return events.count("call")
+"""
 CAUSE = "queue schema .*pgq_sql.* is on the search_path"
 
 either_order = pytest.mark.parametrize("path", ["public, pgq_sql", "pgq_sql, public"])
@@ -161,8 +195,116 @@ class TestConfigure:
         alembic(database, "upgrade", "head", cwd=folder)
         assert versions(database) == ("app_3", NEWEST)
 
+    @pytest.mark.quick
+    @pytest.mark.parametrize("path", ["public", "pgq_sql, public"])
+    def test_hides_only_the_queues_entities(self, project, database, conn, path):
+        """Calls the filter as alembic_utils does."""
+        conn.execute("""
+            create table pgq_sql.invoices (id int);
+            create view pgq_sql.totals as select 1;
+            create function pgq_sql.ack() returns trigger language plpgsql as 'begin end';
+            create trigger audit after insert on pgq_sql.link execute function pgq_sql.ack();
+            create trigger link_committed after insert on pgq_sql.invoices
+              execute function pgq_sql.ack()""")
+        options = {}
+
+        def compared(type_, name, *, reflected=True, **attributes):
+            entity = SimpleNamespace(schema="pgq_sql", **attributes)
+            return options["include_object"](entity, f"pgq_sql.{name}", type_, reflected, None)
+
+        with project(database, path).attributes["engine"].connect() as connection:
+            context = SimpleNamespace(configure=options.update)
+            configure(context, connection, include_object=lambda _, n, *__: "skipped" not in n)
+            functions = connection.exec_driver_sql(
+                "select proname || '(' || pg_get_function_arguments(oid) || ')' from pg_proc"
+                " where pronamespace = 'pgq_sql'::regnamespace"
+            ).scalars()
+            assert [one for one in functions if compared("function", one)] == ["ack()"]
+            assert [v for v in ("jobs", "totals", "skipped") if compared("view", v)] == ["totals"]
+            assert not compared("trigger", "link_committed", on_entity="pgq_sql.link")
+            assert compared("trigger", "link_committed", on_entity="pgq_sql.invoices")
+            assert compared("trigger", "audit", on_entity="pgq_sql.link")
+            assert not compared("grant_table", "grant", table="jobs")
+            assert compared("grant_table", "grant", table="jobs", reflected=False)
+            assert compared("grant_table", "grant", table="invoices")
+
+
+@pytest.mark.quick
+class TestHintsForPublic:
+    @staticmethod
+    def follow(dsn, error):
+        psql(dsn, "-c", re.search(r"run: (alter .*;)", error)[1])
+
+    @pytest.mark.parametrize("program", ["pgq", "psql"])
+    def test_commands(self, empty_database, program):
+        dsn = empty_database
+
+        def install(**options):
+            if program == "pgq":
+                return pgq(dsn, "migrate", "--schema", "public", **options)
+            return psql(dsn, "-v", "schema=public", "-f", SINGLE_FILE, **options)
+
+        psql(dsn, "-c", _install.VERSION_TABLE)
+        for _ in range(2):
+            self.follow(dsn, install(fails=True).err)
+        install()
+
+    @pytest.mark.parametrize("has_version_table", [False, True])
+    def test_revision(self, project, empty_database, has_version_table):
+        config = project(empty_database, "public", second=f"{INSTALL[:-1]}, schema='public')")
+        if has_version_table:
+            command.upgrade(config, "0001")
+        for sqlstate in "42501", "JQ006":
+            with pytest.raises(sa.exc.DBAPIError) as caught:
+                command.upgrade(config, "head")
+            assert caught.value.orig.sqlstate == sqlstate
+            self.follow(empty_database, caught.value.orig.diag.message_hint)
+        config.attributes["options"]["version_table"] = "app_version"
+        command.upgrade(config, "head")
+        command.check(config)
+
+    def test_installation_of_pg_database_owner(self, project, empty_database):
+        dsn, migrate = empty_database, ("migrate", "--schema", "public")
+        env = {"PGOPTIONS": "-c role=pg_database_owner"}
+        psql(dsn, "-c", _install.VERSION_TABLE)
+        self.follow(dsn, pgq(dsn, *migrate, env=env, fails=True).err)
+        pgq(dsn, *migrate, "--to", "0001", env=env)
+        hint = pgq(dsn, *migrate, fails=True).err
+        assert f"PGOPTIONS='{env['PGOPTIONS']}'" in hint
+        pgq(dsn, *migrate, "--to", "0002", env=env)
+        before, after = re.findall('".*?"', hint)
+        call = "pgq_sql.alembic.upgrade(op, to='0003', schema='public')"
+        second = f"op.execute({before}); {call}; op.execute({after})"
+        command.upgrade(project(dsn, "public", second=second, version_table="app_version"), "head")
+
 
 class TestPlugin:
+    @pytest.mark.quick
+    def test_adds_little_to_later_queries(self, database):
+        program = (
+            "before = min(count_calls() for _ in range(5))\n"
+            "assert is_rejected() and is_rejected(no_parameters=True)\n"
+            "assert min(count_calls() for _ in range(5)) <= before + 5"
+        )
+        run(sys.executable, "-c", READS_REVISION + program, dsn=database)
+
+    @pytest.mark.quick
+    @pytest.mark.parametrize("event", ["before_execute", "before_cursor_execute", "do_execute"])
+    def test_does_not_fail_a_running_event(self, database, event):
+        program = (
+            f"@sa.event.listens_for(sa.Engine, {event!r}, named=True)\n"
+            "def use_alembic(**_):\n"
+            "    MigrationContext.configure(dialect_name='postgresql')\n"
+            "count_calls()\n"
+            "assert is_rejected()"
+        )
+        run(sys.executable, "-c", READS_REVISION + program, dsn=database)
+
+    @pytest.mark.quick
+    def test_accepts_a_changed_plugin_interface(self):
+        program = "from _pgq_sql_alembic import plugin; plugin.setup(object(), 1, version=2)"
+        run(sys.executable, "-c", program)
+
     @either_order
     def test_rejects_the_queue_version_table(self, project, database, path):
         config = project(database, path, configured=False)
