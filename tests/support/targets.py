@@ -32,6 +32,7 @@ QUICK = (
     "client/test_filter_keys.py",
     "client/test_filters.py",
     "client/test_json.py",
+    "client/test_lost_private_names.py",
     "client/test_option_declarations.py",
     "client/test_results.py",
     "client/test_transfer.py",

@@ -2,40 +2,40 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterable
+from functools import cache
 from typing import Any, Literal
 
-from ..errors import VersionMismatch
 from ._conninfo import AnyConnection, AsyncPool, Pool
+from ._server_warnings import log
 
 
 def share_prepared_statements(origin: AnyConnection, conn: AnyConnection) -> None:
     """Make two objects for one session use the same names for its prepared statements."""
-    conn._prepared = _attribute(origin, "_prepared", "psycopg")
+    if hasattr(origin, "_prepared"):
+        conn._prepared = origin._prepared
+    else:
+        conn.prepare_threshold = None  # its names could collide with those of `origin`
 
 
 def pool_callback(
     pool: Pool | AsyncPool, name: Literal["configure", "check", "reset"]
 ) -> Callable[[Any], Any] | None:
     """Return the callback that a pool received as the argument `name`."""
-    callback: Callable[[Any], Any] | None = _attribute(pool, f"_{name}", "psycopg_pool")
-    return callback
+    if not hasattr(pool, f"_{name}"):
+        _warn_once(name)
+    return getattr(pool, f"_{name}", None)
 
 
 def idle_connections(pool: Pool | AsyncPool) -> Iterable[AnyConnection]:
     """Return the connections that a pool has not lent."""
-    connections: Iterable[AnyConnection] = _attribute(pool, "_pool", "psycopg_pool")
-    return connections
+    return getattr(pool, "_pool", ())
 
 
-def _attribute(owner: object, name: str, library: str) -> Any:
-    try:
-        return getattr(owner, name)
-    except AttributeError:
-        version = getattr(sys.modules.get(library), "__version__", "(unknown version)")
-        raise VersionMismatch(
-            f"pgq_sql does not support {library} {version}:"
-            f" {type(owner).__name__} has no attribute {name}",
-            hint=f"Upgrade pgq_sql, or install an earlier version of {library}.",
-        ) from None
+@cache
+def _warn_once(callback: str) -> None:
+    log.warning(
+        "cannot read the pool's %s callback, so connections outside the pool do not run it;"
+        " upgrade pgq_sql, or install an earlier version of psycopg_pool",
+        callback,
+    )

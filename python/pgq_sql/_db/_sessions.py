@@ -5,14 +5,12 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 from psycopg import capabilities
 from psycopg.errors import InvalidSqlStatementName, ReadOnlySqlTransaction
 
-from ..errors import VersionMismatch
 from ._conninfo import AnyConnection, AsyncPool, Pool, is_alive
 from ._psycopg_private import idle_connections
 
@@ -90,8 +88,7 @@ class Sessions:
         self._generation += 1
         if self._pool is not None:
             # Those that the client has not borrowed yet would otherwise count as new.
-            with suppress(VersionMismatch):
-                self._first_uses.update(dict.fromkeys(list(idle_connections(self._pool)), _STALE))
+            self._first_uses.update(dict.fromkeys(list(idle_connections(self._pool)), _STALE))
         for callback in list(self.on_replace):
             callback()
 

@@ -10,7 +10,7 @@ from datetime import datetime, time
 from enum import Enum
 from typing import Any
 
-from pydantic import BaseModel
+from pydantic import BaseModel, RootModel
 
 from ._unset import can_omit
 
@@ -95,20 +95,20 @@ class Comparison:
         return None
 
     def _of_models(self, sent: BaseModel, arrived: BaseModel) -> str | None:
-        declared = type(sent).__pydantic_fields__
+        declared = type(sent).model_fields
         for name, field in declared.items():
             left, right = sent.__dict__.get(name, _MISSING), arrived.__dict__.get(name, _MISSING)
             if left is not right and (found := self.difference(left, right)):
                 return f".{name}{': an excluded field is not stored' if field.exclude else found}"
-        if sent.__pydantic_extra__ or arrived.__pydantic_extra__:
-            extras = sent.__pydantic_extra__ or {}, arrived.__pydantic_extra__ or {}
+        if sent.model_extra or arrived.model_extra:
+            extras = sent.model_extra or {}, arrived.model_extra or {}
             if found := self.difference(*extras):
                 return found
-        for name, one in (sent.__pydantic_private__ or {}).items():
-            if self.difference(one, (arrived.__pydantic_private__ or {}).get(name, _MISSING)):
+        for name, one in _private_attributes(sent).items():
+            if self.difference(one, _private_attributes(arrived).get(name, _MISSING)):
                 return f".{name}: a private attribute is not stored"
         if _dumps_its_fields(sent):
-            for name in arrived.__pydantic_fields_set__ - sent.__pydantic_fields_set__:
+            for name in arrived.model_fields_set - sent.model_fields_set:
                 if name in declared and can_omit(sent, name):
                     return f".{name}: the field is not set, but would arrive as set"
         return None
@@ -124,10 +124,16 @@ class Comparison:
         return None if same else _CHANGED
 
 
+def _private_attributes(model: BaseModel) -> dict[str, Any]:
+    return getattr(model, "__pydantic_private__", None) or {}
+
+
 def _dumps_its_fields(model: BaseModel) -> bool:
     """Return whether `exclude_unset` has an effect on the model's own fields."""
-    serializers = model.__pydantic_decorators__.model_serializers.values()
-    return not model.__pydantic_root_model__ and all(one.info.mode == "wrap" for one in serializers)
+    decorators = getattr(model, "__pydantic_decorators__", None)
+    if decorators is None or isinstance(model, RootModel):
+        return False
+    return all(one.info.mode == "wrap" for one in decorators.model_serializers.values())
 
 
 def _has_no_eq(kind: Any) -> bool:

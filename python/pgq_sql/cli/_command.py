@@ -11,7 +11,6 @@ from typing import Annotated, Any, get_args
 
 import typer
 from psycopg.errors import QueryCanceled
-from typer.models import ArgumentInfo
 
 from .._schema._install import SCHEMA
 from ..client import Client
@@ -23,6 +22,8 @@ from ._output.tables import Table
 from ._output.values import print_json
 from ._queue_names import completions, suggesting_queue
 from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
+
+_Argument = type(typer.Argument())
 
 _DSN = typer.Option(envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables.")
 _SCHEMA = typer.Option(help="Schema in which pgq_sql is installed.")
@@ -141,7 +142,7 @@ def command(
 
         @wraps(function)
         def run(context: typer.Context, **values: Any) -> None:
-            values.pop(QUEUE_OPTION, None)  # the parser has moved its value to the argument
+            values.pop(QUEUE_OPTION, None)  # `Command` has moved its value to the argument
             common = {name: values.pop(name, one[1]) for name, one in COMMON_OPTIONS.items()}
             for name, value in _connection_options(context).items():
                 if name not in context.params:
@@ -208,13 +209,13 @@ def _connection_options(context: typer.Context) -> dict[str, str]:
 def _add_queue_conventions(parameters: list[Parameter]) -> None:
     """Add `--queue` if an argument is a queue, and let a shell complete all queue names."""
     declared = {one.name: get_args(one.annotation)[1] for one in parameters[1:]}
-    if any(isinstance(declared.get(name), ArgumentInfo) for name in QUEUE_ARGUMENTS):
+    if any(isinstance(declared.get(name), _Argument) for name in QUEUE_ARGUMENTS):
         parameters.append(_optional(QUEUE_OPTION, Annotated[list[str] | None, _QUEUE]))
         declared[QUEUE_OPTION] = _QUEUE
     for name in declared.keys() & _NAMES_OF_QUEUES:
         declared[name].autocompletion = _complete_queue
     for one in declared.values():
-        if "queue" in declared and isinstance(one, ArgumentInfo) and one.metavar == "ID":
+        if "queue" in declared and isinstance(one, _Argument) and one.metavar == "ID":
             one.autocompletion = _complete_queue_in_place_of_ids
 
 

@@ -3,11 +3,9 @@
 The parser keeps only the last value, so the command would select jobs that the first one excludes.
 """
 
-from copy import copy
 from typing import Any
 
 import typer
-from typer.core import TyperCommand
 
 from ..filters import JobFilter
 
@@ -24,14 +22,8 @@ def _selecting_options(command: Any) -> list[Any]:
     return [one for one in single if one.name in names]
 
 
-def reject_repeated(command: Any, ctx: Any, args: list[str]) -> None:
-    """Raise a usage error if `args` give different values to an option that selects."""
-    collecting = copy(command)
-    collecting.params = [copy(one) for one in command.params]
-    options = _selecting_options(collecting)
-    for option in options:
-        option.multiple = True
-    values, _, _ = TyperCommand.make_parser(collecting, ctx).parse_args(args.copy())
-    for option in options:
+def reject_repeated(command: Any, ctx: Any, values: dict[str, list[object]]) -> None:
+    """Raise a usage error if an option that selects has different values."""
+    for option in _selecting_options(command):
         if len(set(values.get(option.name, ()))) > 1:
             raise typer.BadParameter("can have only one value", ctx, None, option.opts[0])

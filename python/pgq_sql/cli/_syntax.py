@@ -1,7 +1,7 @@
 """The command classes that give all commands the same help and the same ways to name a queue."""
 
 from copy import copy
-from typing import Any
+from typing import Any, NamedTuple
 
 import typer
 from typer.core import TyperCommand, TyperGroup
@@ -23,6 +23,46 @@ def _without_flag_types(parameters: list[Any]) -> list[Any]:
     return parameters
 
 
+class _Words(NamedTuple):
+    options: list[str]
+    arguments: list[str]
+    values: dict[str, list[object]]
+    """All values of each option, by its name. Typer reports only the last one."""
+
+
+def _split(parameters: list[Any], args: list[str]) -> _Words | None:
+    """Separate options from arguments. Return None if an option is unknown or lacks its value."""
+    declared = {flag: one for one in parameters for flag in (*one.opts, *one.secondary_opts)}
+    words, rest = _Words([], [], {}), iter(args)
+    for word in rest:
+        if word in ("-", "--") or not word.startswith("-"):
+            words.arguments.extend(rest if word == "--" else [word])
+            continue
+        words.options.append(word)
+        for flag, value in _flags(word):
+            if (option := declared.get(flag)) is None:
+                return None
+            values = words.values.setdefault(option.name, [])
+            if option.is_flag:
+                values.append(flag in option.opts)
+                continue
+            if value is None:
+                if (value := next(rest, None)) is None:
+                    return None
+                words.options.append(value)
+            values.append(value)
+            break
+    return words
+
+
+def _flags(word: str) -> list[tuple[str, str | None]]:
+    """Return the possible flags in `--queue=a` or `-yqa`, each with the text that follows it."""
+    if word.startswith("--"):
+        flag, equals, value = word.partition("=")
+        return [(flag, value if equals else None)]
+    return [(f"-{word[at]}", word[at + 1 :] or None) for at in range(1, len(word))]
+
+
 class Group(TyperGroup):
     """A command that has subcommands."""
 
@@ -42,45 +82,43 @@ class Command(TyperCommand):
         """Return the parameters, including `--help`."""
         return _without_flag_types(super().get_params(ctx))
 
-    def make_parser(self, ctx: Any) -> Any:
-        """Return a parser that passes the queue to the parameter that the command declares."""
-        parser: Any = super().make_parser(ctx)
-        parse_as_declared = parser.parse_args
-
-        def parse(args: list[str]) -> Any:
-            values, extra, order = parse_as_declared(args.copy())
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Reject repeated filters, and pass the queue to the parameter that is declared for it."""
+        if words := _split(self.get_params(ctx), args):
             if not ctx.resilient_parsing:
-                reject_repeated(self, ctx, args)
-            if QUEUE_OPTION in values:
-                return self._parse_with_queue_option(ctx, args)
-            self._move_queue_from_ids(values)
-            return values, extra, order
+                reject_repeated(self, ctx, words.values)
+            if QUEUE_OPTION in words.values:
+                return self._parse_with_queue_option(ctx, args, words)
+            if self._has_queue_in_place_of_ids(words):
+                args = [*words.options, "--queue", *words.arguments]
+        return super().parse_args(ctx, args)
 
-        parser.parse_args = parse
-        return parser
-
-    def _parse_with_queue_option(self, ctx: Any, args: list[str]) -> Any:
+    def _parse_with_queue_option(self, ctx: Any, args: list[str], words: _Words) -> list[str]:
         """Parse the other arguments, and give the value of `--queue` to the argument QUEUE."""
         (argument,) = (one for one in self.params if one.name in QUEUE_ARGUMENTS)
         reduced = copy(self)
         reduced.params = [one for one in self.params if one is not argument]
-        values, extra, order = TyperCommand.make_parser(reduced, ctx).parse_args(args)
-        names = values.pop(QUEUE_OPTION)
+        names = words.values[QUEUE_OPTION]
         if not ctx.resilient_parsing:
-            if extra:
+            if len(words.arguments) > len(reduced._arguments()):
                 raise typer.BadParameter("cannot be combined with QUEUE", ctx, None, "--queue")
             if argument.nargs == 1 and len(set(names)) > 1:
                 raise typer.BadParameter("can have only one value", ctx, None, "--queue")
-        values[argument.name] = names[0] if argument.nargs == 1 else tuple(names)
-        return values, extra, order
+        extra = TyperCommand.parse_args(reduced, ctx, args)
+        parsed = ctx.params.pop(QUEUE_OPTION)
+        ctx.params[argument.name] = names[0] if argument.nargs == 1 else parsed
+        ctx.set_parameter_source(argument.name, ctx.get_parameter_source(QUEUE_OPTION))
+        return extra
 
-    def _move_queue_from_ids(self, values: dict[str, Any]) -> None:
-        """In a command that takes ids or a filter, read a single name as the filter's queue."""
-        if "queue" in values or all(one.name != "queue" for one in self.params):
-            return
-        for one in self.params:
-            if one.param_type_name == "argument" and one.metavar == "ID":
-                words = values.get(str(one.name))
-                # A word such as 12a or 1-5 is more likely a mistyped id.
-                if isinstance(words, tuple) and len(words) == 1 and words[0][:1].isalpha():
-                    (values["queue"],) = values.pop(str(one.name))
+    def _has_queue_in_place_of_ids(self, words: _Words) -> bool:
+        """In a command that takes ids or a filter, a single name is the filter's queue."""
+        return (
+            any(one.metavar == "ID" and one.nargs == -1 for one in self._arguments())
+            and any(one.name == "queue" for one in self.params)
+            and "queue" not in words.values
+            and len(words.arguments) == 1
+            and words.arguments[0][:1].isalpha()  # 12a or 1-5 is more likely a mistyped id
+        )
+
+    def _arguments(self) -> list[Any]:
+        return [one for one in self.params if one.param_type_name == "argument"]

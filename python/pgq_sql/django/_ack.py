@@ -16,7 +16,7 @@ from ..errors import InvalidState
 from ..worker._job._consumers import is_coroutine_function
 from . import _settings
 from ._registry import tasks
-from ._test_isolation import is_test_block
+from ._test_isolation import opened_by_test
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -117,5 +117,5 @@ def _transaction(job: object) -> Iterator[list[object]]:
                     stack.enter_context(ack.one_snapshot())
             yield returned
             ack.send(*returned)
-    if is_test_block(connection.atomic_blocks):
+    if (by_test := opened_by_test(connection)) and all(by_test):
         ack.committed()  # as it would be in a worker

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 from weakref import WeakSet
 
@@ -25,9 +24,10 @@ def _remember(connection: BaseDatabaseWrapper, **_: object) -> None:
         _opened.add(connection)
 
 
-def is_test_block(blocks: Sequence[Any]) -> bool:
-    """Return whether there are atomic blocks, and a `TestCase` has opened all of them."""
-    return bool(blocks) and all(block._from_testcase for block in blocks)
+def opened_by_test(connection: object) -> list[bool]:
+    """Return whether a `TestCase` has opened each atomic block, beginning with the outermost."""
+    blocks = getattr(connection, "atomic_blocks", ())
+    return [getattr(block, "_from_testcase", False) for block in blocks]
 
 
 def autocommit_connection() -> Any:
@@ -35,7 +35,7 @@ def autocommit_connection() -> Any:
     alias = _settings.alias()
     with _fork.lock:
         opened = [one for one in _opened if one.alias == alias]
-    in_test = [one for one in opened if is_test_block(one.atomic_blocks[:1])]
+    in_test = [one for one in opened if any(opened_by_test(one)[:1])]
     if not in_test:
         return None
     if connections[alias] in in_test:

@@ -11,6 +11,7 @@ from typing import (
     ParamSpecArgs,
     ParamSpecKwargs,
     Union,
+    Unpack,
     get_args,
     get_origin,
     get_type_hints,
@@ -18,6 +19,7 @@ from typing import (
 
 from .._values._field import Field  # isort: skip (it says how to install pydantic)
 
+import typing_extensions  # pydantic requires it
 from pydantic import BaseModel, GetCoreSchemaHandler, GetPydanticSchema, WrapSerializer
 from pydantic_core import CoreSchema, core_schema
 
@@ -70,7 +72,7 @@ class TaskField(Field):
 
 def of_variadic(annotation: Any, key: str | None) -> Any:
     """Return the annotation of one key of `**kwargs`, or for None that of the tuple `*args`."""
-    if getattr(get_origin(annotation), "_name", None) == "Unpack":  # also of typing_extensions
+    if get_origin(annotation) in (Unpack, typing_extensions.Unpack):
         (packed,) = get_args(annotation)
         if key is not None:
             return get_type_hints(packed).get(key, Any)

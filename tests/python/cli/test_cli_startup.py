@@ -16,7 +16,7 @@ main()
 """
 UNNEEDED = (
     *("pgq_sql.worker", "pgq_sql.tasks", "pgq_sql.web", "pgq_sql.router"),
-    *("pydantic", "starlette", "uvicorn", "jinja2"),
+    *("starlette", "uvicorn", "jinja2"),
 )
 
 

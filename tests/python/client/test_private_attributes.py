@@ -3,13 +3,10 @@
 import ast
 from pathlib import Path
 
-import psycopg
-import pytest
 from psycopg_pool import ConnectionPool
 
 import pgq_sql
-from pgq_sql import Client, VersionMismatch, Worker
-from pgq_sql._db._psycopg_private import idle_connections, share_prepared_statements
+from pgq_sql import Client
 
 PACKAGE = Path(pgq_sql.__file__).parent
 
@@ -34,16 +31,3 @@ def test_only_the_client_package_uses_those_of_the_client():
 def test_one_module_uses_those_of_psycopg(conn):
     pool = ConnectionPool(open=False)
     assert users(conn, conn.cursor(), pool) == {"_db/_psycopg_private.py"}
-
-
-def test_missing_attribute_names_the_library(conn, database):
-    with pytest.raises(
-        VersionMismatch, match=f"support psycopg {psycopg.__version__}: .*_prepared"
-    ):
-        share_prepared_statements(object(), conn)
-    pool = ConnectionPool(database, open=False)
-    del pool._configure, pool._pool
-    with pytest.raises(VersionMismatch, match=r"support psycopg_pool .* no attribute _pool"):
-        idle_connections(pool)
-    with pytest.raises(VersionMismatch, match=r"support psycopg_pool .* no attribute _configure"):
-        Worker(Client(pool), {"q": print}).run(until_idle=True)

@@ -39,12 +39,19 @@ def send(name: str, sender: type, result: object, *, robust: bool = False) -> No
 
     If `robust` is true, a receiver's exception is logged instead of raised.
     """
+
+    def send_to_all(signal: Any) -> None:
+        # `send_robust` itself fails if the receiver that has raised has no `__qualname__`.
+        with _logging_errors(name, "a receiver") if robust else nullcontext():
+            (signal.send_robust if robust else signal.send)(sender, task_result=result)
+
     signal = getattr(signals, name)
-    # `send_robust` itself fails if the receiver that has raised has no `__qualname__`.
-    with _logging_errors(name, "a receiver") if robust else nullcontext():
-        (signal.send_robust if robust else signal.send)(sender, task_result=result)
+    send_to_all(signal)
     other = getattr(sys.modules.get("django_tasks.signals"), name, signal)
     if other is signal:
+        return
+    if not hasattr(signal, "_live_receivers"):
+        send_to_all(other)
         return
     called = [one for kind in signal._live_receivers(sender) for one in kind]
     plain, coroutines = other._live_receivers(sender)

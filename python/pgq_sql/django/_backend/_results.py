@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields
 from datetime import datetime
 from typing import Any
@@ -117,7 +118,8 @@ def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.Task
 def update(frozen: object, **values: object) -> None:
     """Set fields of one of Django's frozen objects, as its own backends do."""
     for name, value in values.items():
-        object.__setattr__(frozen, name, value)
+        with suppress(AttributeError):  # `_return_value` is private, so Django may remove it
+            object.__setattr__(frozen, name, value)
 
 
 def _as_enqueued(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.Task[..., Any]:

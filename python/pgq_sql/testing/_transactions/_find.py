@@ -81,8 +81,11 @@ def _unwrapped(conn: Any) -> Any:
     """Return the object for which a cursor or a proxy stands in this thread."""
     if isinstance(conn, psycopg.Cursor | psycopg.AsyncCursor):
         return conn.connection
-    if _is_django(conn) and hasattr(conn, "_connections"):
-        return conn._connections[conn._alias]
+    if _is_django(conn):
+        from django.db import connections
+        from django.utils.connection import ConnectionProxy
+
+        return connections[conn.alias] if isinstance(conn, ConnectionProxy) else conn
     return conn() if _is_sqlalchemy(conn) and hasattr(conn, "session_factory") else conn
 
 

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor, thread
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
 from .._runtime._log import log
@@ -42,7 +42,8 @@ def limit_exit(deadline: float) -> None:
 
 
 def _pooled_threads() -> set[threading.Thread]:
-    return {one for one in threading.enumerate() if one in getattr(thread, "_threads_queues", ())}
+    pooled = getattr(sys.modules[ThreadPoolExecutor.__module__], "_threads_queues", ())
+    return {one for one in threading.enumerate() if one in pooled}
 
 
 def _awaited_threads() -> set[threading.Thread]:

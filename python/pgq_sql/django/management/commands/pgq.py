@@ -126,4 +126,6 @@ def _record_migrations() -> None:
 
 def _stream(output: Any) -> Any:
     """Return the stream behind Django's wrappers, which would end every write with a newline."""
-    return _stream(output._out) if isinstance(output, OutputWrapper) else output
+    while isinstance(output, OutputWrapper) and hasattr(output, "_out"):
+        output = output._out
+    return output
