@@ -63,7 +63,8 @@ def _label(text: str, encoding: str) -> str:
     return text.encode("ascii", "backslashreplace")[:LABEL_BYTES].decode()
 
 
-def _json(json: str, encoding: str) -> str:
+def escape_json(json: str, encoding: str) -> str:
+    """Escape the characters of a JSON text that the encoding lacks."""
     # The second backslash keeps the server's JSON parser from decoding the escape.
     return _escape(json, encoding, prefix="\\")
 
@@ -71,8 +72,8 @@ def _json(json: str, encoding: str) -> str:
 _ESCAPES: dict[str, Callable[[str, str], str]] = {
     "error": _error,
     "errors": _error,
-    "error_details": _json,
-    "progress": _json,
-    "progresses": _json,
+    "error_details": escape_json,
+    "progress": escape_json,
+    "progresses": escape_json,
     "worker": _label,
 }

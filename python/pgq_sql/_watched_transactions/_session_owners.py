@@ -6,6 +6,7 @@ Two listeners on the class Session record both facts, in weak references.
 
 from __future__ import annotations
 
+import asyncio
 import sys
 import threading
 from contextlib import suppress
@@ -21,6 +22,8 @@ _found_idle_by: WeakKeyDictionary[Any, ref[Any]] = WeakKeyDictionary()
 """The latest transaction of a session that has started while each Connection was in none."""
 _has_joined: WeakSet[Any] = WeakSet()
 """The sessions that have started while a Connection of theirs was in a transaction."""
+_busy_loops: WeakSet[asyncio.AbstractEventLoop] = WeakSet()
+"""The event loops that have been seen with several tasks."""
 
 
 def observe_sessions() -> None:
@@ -29,10 +32,24 @@ def observe_sessions() -> None:
     is_supported = "sqlalchemy.orm" in sys.modules and hasattr(
         sys.modules["sqlalchemy"], "Connection"
     )
-    # A new listener fails the transaction of any thread that is running the application's own
-    # listener of that event. Missing a warning does less harm.
-    if is_supported and threading.active_count() == 1:
+    # A new listener fails the transaction of any thread or task that is running the application's
+    # own listener of that event. Missing a warning does less harm.
+    if is_supported and _runs_alone():
         _listen()
+
+
+def _runs_alone() -> bool:
+    if threading.active_count() > 1:
+        return False
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:
+        return True
+    # Listing the tasks of a busy loop takes too long to repeat for each enqueue.
+    if loop in _busy_loops or len(asyncio.all_tasks()) > 1:
+        _busy_loops.add(loop)
+        return False
+    return True
 
 
 def owner_of(connection: Any) -> Any:

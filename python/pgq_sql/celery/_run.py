@@ -63,8 +63,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         return _stored.IGNORED
     except Exception as error:
         outcomes[job.job_id] = error, "FAILURE"
-        saved.values.pop("report", None)  # a large one would leave no room for the exception
-        saved.note("failed_with", _stored.encode_exception(error))
+        saved.note_failure(_stored.encode_exception(error))
         raise
     if not isinstance(outcome, NextRun):
         return encoded
@@ -111,7 +110,7 @@ def _first_call(job: RunningJob) -> tuple[list[Any], dict[str, Any]]:
 
 
 def _report(saved: Saved, state: str, meta: object) -> None:
-    saved.note("report", _stored.encode_report(state, meta))
+    saved.report(_stored.encode_report(state, meta))
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:

@@ -14,6 +14,8 @@ from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
 from pgq_sql._db._charsets import can_store, decode
+from pgq_sql.celery import App
+from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 from support.commands.cli import pgq_json
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
@@ -217,3 +219,20 @@ def test_mapping_matches_the_server(conn, charset):
     for character, code, returned in rows:
         assert can_store(character, charset) == (returned == character)
         assert code is None or decode(code, charset) == returned
+
+
+def test_a_celery_retry_keeps_its_arguments_and_escapes_its_error(client, encoding):
+    tasks, received = Tasks(client), []
+
+    @App(tasks).task(bind=True, queue="celery", max_retries=1, record_retry_errors=True)
+    def fetch(self, text):
+        received.append(text)
+        self.update_state(state="PROGRESS", meta="😀")
+        self.retry(args=[["😀\\", NATIVE[encoding]]], exc=OSError("😀"), countdown=0)
+
+    tasks.create_queues()
+    handle = fetch.delay("first")
+    drain(client, tasks)
+
+    assert received == ["first", ["😀\\", NATIVE[encoding]]]
+    assert repr(handle.result) == repr(OSError("😀" if encoding in UNICODE else "\\U0001f600"))

@@ -335,6 +335,21 @@ def test_a_client_adds_no_listener_beside_other_threads(database, monkeypatch):
             assert client.schema_version()
 
 
+@pytest.mark.parametrize("other_tasks", [0, 1])
+def test_a_client_adds_no_listener_beside_other_tasks(database, monkeypatch, other_tasks):
+    added = []
+    monkeypatch.setattr("threading.active_count", lambda: 1)
+    monkeypatch.setattr(_session_owners, "_listen", lambda: added.append(True))
+
+    async def main():
+        others = asyncio.gather(*(asyncio.sleep(0) for _ in range(other_tasks)))
+        Client(database).close()
+        await others
+
+    asyncio.run(main())
+    assert bool(added) == (not other_tasks)
+
+
 def test_an_enqueue_adds_no_listener(client, engine):
     def listeners():
         targets = (session, session.connection(), engine, engine.pool)

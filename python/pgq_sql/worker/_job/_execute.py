@@ -131,6 +131,8 @@ def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) 
             if job._state.steps is not None:
                 run_blocking(job._state.steps.finish(job, error, consumer._for_job(job)))
         del error  # its traceback refers to this frame
+        if jobs[0]._state.after_handler is not None:
+            run_blocking(_after_handler(jobs[0]))
     if jobs[0]._state.known_children is not None and is_success(result):
         run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
@@ -146,11 +148,20 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
         error = raised
         raise
     finally:
+        may_await = not isinstance(error, GeneratorExit)
         for job in jobs:
             job._state.ended = True
-            if job._state.steps is not None and not isinstance(error, GeneratorExit):
+            if job._state.steps is not None and may_await:
                 await job._state.steps.finish(job, error, consumer._for_job(job))
         del error
+        if jobs[0]._state.after_handler is not None and may_await:
+            await _after_handler(jobs[0])
     if jobs[0]._state.known_children is not None and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()
     return result
+
+
+async def _after_handler(job: HeldJob) -> None:
+    function, job._state.after_handler = job._state.after_handler, None  # it refers to the job
+    assert function is not None
+    await function(job)

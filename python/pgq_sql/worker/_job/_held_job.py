@@ -6,7 +6,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
@@ -147,6 +147,8 @@ class HandlerState:
     """The longest backoff of the steps that have failed in this run and have attempts left."""
     step_calls: tuple[tuple[str, dict[str, object]], ...] = ()
     """The calls that have recorded failures or retries, which a test repeats after its rollback."""
+    after_handler: Callable[[HeldJob], Coroutine[Any, Any, None]] | None = None
+    """Runs once the middleware has returned its connections and locks, before the settlement."""
     known_children: int | None = None
     """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)

@@ -1,0 +1,73 @@
+"""The Celery adapter saves a retry whatever the middleware holds and the connection has set."""
+
+import asyncio
+import importlib
+import sys
+
+import pytest
+from psycopg.conninfo import make_conninfo
+
+from pgq_sql import AsyncClient, Client
+from pgq_sql.celery import App
+from pgq_sql.tasks import Tasks
+
+
+@pytest.fixture(autouse=True)
+def own_app(monkeypatch):
+    monkeypatch.setattr("pgq_sql.celery._current._tasks", None)
+    monkeypatch.setattr("pgq_sql.celery._current._shared", {})
+
+
+@pytest.fixture
+def pooled(client, database, monkeypatch):
+    monkeypatch.setenv("PGQ_DSN", database)
+    module = importlib.import_module("support.celery.pooled")
+    with module.pool:
+        yield module
+    del sys.modules[module.__name__]
+
+
+@pytest.mark.parametrize("runner", ["threads", "processes", "coroutines"])
+def test_the_middleware_holds_the_pool_and_the_job(pooled, client, database, runner):
+    async def in_loop():
+        async with AsyncClient(database) as own:
+            with pooled.tasks.bind(pooled.tasks.get_client(), own):
+                await pooled.tasks.async_worker(concurrency=1).run(until_idle=True)
+
+    done, failed = pooled.work.delay("ok"), pooled.work.delay("fail")
+    if runner == "coroutines":
+        asyncio.run(in_loop())
+    else:
+        size = "processes" if runner == "processes" else "concurrency"
+        pooled.tasks.worker(**{size: 1}).run(until_idle=True)
+
+    assert done.result == "OK" * 1000
+    assert repr(failed.result) == "KeyError('FAIL')"
+    assert [client.get_job(job_id).attempt for job_id in (1, 2)] == [1, 1]
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "default_transaction_isolation=serializable",
+        "client_encoding=LATIN1",
+        "extra_float_digits=-15",
+        "array_nulls=off",
+        "search_path=nowhere",
+    ],
+)
+def test_settings_of_the_connection(client, database, setting):
+    more, runs = ["日\\'", 1.23456789], []
+    with Client(make_conninfo(database, options=f"-c {setting}")) as own:
+        tasks = Tasks(own)
+
+        @App(tasks).task(bind=True, queue="q", max_retries=2, record_retry_errors=True)
+        def fetch(self, values):
+            runs.append((self.request.retries, values))
+            self.retry(args=[values + more], exc=OSError("日"), countdown=0)
+
+        handle = fetch.delay([])
+        tasks.worker().run(until_idle=True)
+
+        assert runs == [(n, more * n) for n in range(3)]
+        assert repr(handle.result) == "OSError('日')"

@@ -1,0 +1,46 @@
+"""Lists what installing, importing and using the package changes in an application's process."""
+
+import json
+import os
+import subprocess
+import sys
+
+from support.postgres.servers import ROOT
+
+CONNECTION_EVENTS = "before_cursor_execute commit rollback savepoint release_savepoint"
+LIBRARY_LOGGERS = "asyncio concurrent.futures psycopg psycopg.pool psycopg.transaction py.warnings"
+ALLOWED = {
+    "Alembic, without an import": {
+        "listener after_parent_attach on Table",
+        "listener do_execute on PGDialect",
+        "listener do_execute_no_params on PGDialect",
+    },
+    "import": {
+        "fork handler of pgq_sql._db._fork",
+        "listener after_begin on Session",
+        "listener after_transaction_create on Session",
+        "logger pgq_sql.client: filters",
+        "logger pgq_sql.client: methods",
+    },
+    "enqueue": set(),
+    "enqueue in a session": {
+        "listener reset on Pool",
+        "listener rollback_savepoint on one Connection",
+        *(f"listener {name} on one Connection" for name in CONNECTION_EVENTS.split()),
+    },
+    "a worker that has ended": {
+        "fork handler of pgq_sql.worker._host._exit",
+        "fork handler of pgq_sql.worker._host._signals",
+        "logger pgq_sql.worker: methods",
+        *(f"logger pgq_sql.{name}: filters" for name in ("metrics", "testing", "web", "worker")),
+        *(f"logger {name}: methods" for name in LIBRARY_LOGGERS.split()),
+    },
+}
+
+
+def test_the_package_changes_only_what_is_listed(client, database):
+    program = [sys.executable, "-P", ROOT / "tests/support/apps/process_changes.py"]
+    output = subprocess.check_output(program, env=os.environ | {"PGQ_DSN": database})
+
+    changes = {stage: set(found) for stage, found in json.loads(output).items()}
+    assert changes == ALLOWED, "avoid a new change of the process; remove one that is gone"

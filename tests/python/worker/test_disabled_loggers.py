@@ -1,0 +1,53 @@
+"""A worker whose logger is disabled says so once, and leaves it disabled."""
+
+import asyncio
+import logging
+import os
+
+import pytest
+
+from pgq_sql import AsyncClient, AsyncWorker
+from pgq_sql.testing import drain
+from support.commands.forked import run_module
+
+NOTICE = "disable_existing_loggers"
+APP = """
+import logging.config
+
+logging.config.dictConfig({{"version": 1, "disable_existing_loggers": {disables}}})
+
+def send(job):
+    raise OSError("the mail server is down")
+
+HANDLERS = {{"q": send}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("disables", "flags"), [(False, []), (True, []), (True, ["--processes", "2"])]
+)
+def test_the_command(client, database, tmp_path, disables, flags):
+    client.enqueue("q", max_attempts=1)
+    (tmp_path / "app.py").write_text(APP.format(disables=disables))
+    arguments = ["worker", "app:HANDLERS", "--until-idle", *flags]
+
+    env = os.environ | {"PGQ_DSN": database}
+    _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
+
+    assert (err.count(NOTICE), "dead-lettered" in err) == (int(disables), not disables)
+
+
+def test_a_worker_in_an_application_says_so_and_a_drain_does_not(
+    client, database, monkeypatch, capsys
+):
+    async def send(job): ...
+
+    async def main():
+        async with AsyncClient(database) as own:
+            await AsyncWorker(own, {"q": send}).run(until_idle=True)
+
+    monkeypatch.setattr(logging.getLogger("pgq_sql.worker"), "disabled", True)
+    drain(client, {"q": repr})
+    assert capsys.readouterr().err == ""
+    asyncio.run(main())
+    assert capsys.readouterr().err.count(NOTICE) == 1
