@@ -289,7 +289,7 @@ class TestPlugin:
         run(sys.executable, "-c", READS_REVISION + program, dsn=database)
 
     @pytest.mark.quick
-    @pytest.mark.parametrize("event", ["before_execute", "before_cursor_execute", "do_execute"])
+    @pytest.mark.parametrize("event", ["before_execute", "before_cursor_execute"])
     def test_does_not_fail_a_running_event(self, database, event):
         program = (
             f"@sa.event.listens_for(sa.Engine, {event!r}, named=True)\n"

@@ -3,6 +3,7 @@
 import asyncio
 import importlib
 import sys
+from contextlib import suppress
 
 import pytest
 from psycopg.conninfo import make_conninfo
@@ -71,3 +72,25 @@ def test_settings_of_the_connection(client, database, setting):
 
         assert runs == [(n, more * n) for n in range(3)]
         assert repr(handle.result) == "OSError('日')"
+
+
+def test_a_middleware_that_calls_the_handler_again_gets_the_retry(client):
+    def twice(handler):
+        def call(job):
+            with suppress(Exception):
+                return handler(job)
+            return handler(job)
+
+        return call
+
+    tasks, runs = Tasks(client, middleware=[twice]), []
+
+    @App(tasks).task(bind=True, queue="q")
+    def fetch(self, page):
+        runs.append((self.request.retries, page))
+        return page or self.retry(args=[5])
+
+    fetch.delay(0)
+    tasks.worker().run(until_idle=True)
+
+    assert runs == [(0, 0), (1, 5)]
