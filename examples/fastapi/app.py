@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Annotated
 
 import psycopg
-from fastapi import Depends, FastAPI, HTTPException, Request
+from fastapi import Depends, FastAPI, HTTPException, Path, Request
 from jobs import client, send_receipt, tasks
 from models import CONCURRENCY, Order, Session, engine
 
@@ -38,6 +38,7 @@ async def current_user(email: str) -> str:
 
 
 User = Annotated[str, Depends(current_user)]
+OrderId = Annotated[int, Path(gt=0, lt=2**31)]
 app = FastAPI(lifespan=lifespan)
 
 
@@ -54,7 +55,7 @@ async def create_order(email: User) -> dict[str, int]:
 
 
 @app.get("/orders/{order_id}/receipt")
-async def receipt_status(order_id: int, email: User) -> dict[str, object]:
+async def receipt_status(order_id: OrderId, email: User) -> dict[str, object]:
     """Return the state, progress and result of the job of the user's own order."""
     async with Session() as session:
         order = await session.get(Order, order_id)

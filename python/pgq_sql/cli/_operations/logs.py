@@ -1,6 +1,8 @@
 """Sets up the log of a command that runs a worker."""
 
 import logging
+import sys
+from collections.abc import Iterator
 
 from ..._db._server_warnings import show_warning
 from ...worker._internal import django_is_ready
@@ -15,12 +17,12 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
     """
     show_warning.set(None)
     level = level.upper()
-    if not django_is_ready():
-        logging.basicConfig(level=level, format=FORMAT)
-        return
     if not logging.root.handlers:
         logging.basicConfig(level=level, format=FORMAT)
-        logging.root.handlers[0].addFilter(_has_no_other_handler)
+        is_new = _has_no_other_handler if django_is_ready() else _is_not_on_stderr
+        logging.root.handlers[0].addFilter(is_new)
+    if not django_is_ready():
+        return
     package = logging.getLogger("pgq_sql")
     if is_given or (not package.level and not logging.root.isEnabledFor(logging.INFO)):
         package.setLevel(level)
@@ -31,9 +33,20 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
 
 
 def _has_no_other_handler(record: logging.LogRecord) -> bool:
+    return all(isinstance(one, logging.NullHandler) for one in _handlers_below_root(record))
+
+
+def _is_not_on_stderr(record: logging.LogRecord) -> bool:
+    """Return False if a log handler of the application has certainly printed the record."""
+    return not any(
+        getattr(one, "stream", None) is sys.stderr and one.level <= record.levelno
+        for one in _handlers_below_root(record)
+        if not one.filters
+    )
+
+
+def _handlers_below_root(record: logging.LogRecord) -> Iterator[logging.Handler]:
     logger = logging.getLogger(record.name)
     while logger.parent:
-        if not all(isinstance(one, logging.NullHandler) for one in logger.handlers):
-            return False
+        yield from logger.handlers
         logger = logger.parent
-    return True

@@ -1,4 +1,4 @@
-"""A worker whose logger is disabled says so once, and leaves it disabled."""
+"""A worker respects the application's loggers, and says so once if its own is disabled."""
 
 import asyncio
 import logging
@@ -35,6 +35,19 @@ def test_the_command(client, database, tmp_path, disables, flags):
     _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
 
     assert (err.count(NOTICE), "dead-lettered" in err) == (int(disables), not disables)
+
+
+@pytest.mark.parametrize("flags", [[], ["--processes", "1"]])
+def test_a_logger_with_its_own_handler_prints_each_record_once(client, database, tmp_path, flags):
+    client.enqueue("q", max_attempts=1)
+    own_handler = 'logging.getLogger("pgq_sql").addHandler(logging.StreamHandler())'
+    (tmp_path / "app.py").write_text(APP.format(disables=False) + own_handler)
+    arguments = ["worker", "app:HANDLERS", "--until-idle", *flags]
+
+    env = os.environ | {"PGQ_DSN": database}
+    _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
+
+    assert err.count("dead-lettered") == 1
 
 
 def test_a_worker_in_an_application_says_so_and_a_drain_does_not(
