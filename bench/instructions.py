@@ -27,29 +27,53 @@ from pgq_sql._local_server._launcher import Cluster, as_account, find_bindir
 CALLS = 11
 WARM_UP = 7
 """The first calls of each kind are not counted, because PostgreSQL plans them again."""
+FIRST = 3
+"""The number of the worker's phases, whose jobs have the lowest ids."""
 EXTERNAL_ID = "jsonb_build_object('external_id', $1::text)"
 HUNDRED = "array_fill('{}'::jsonb, '{100}')"
 ITEMS = """jsonb_build_object('items', array_fill('{"max_attempts": 3}'::jsonb, '{100}'))"""
-PREVIOUS_JOB = f"array[$1 + {7 * CALLS - 1}], '{{1}}'"
+PREVIOUS_JOB = f"array[$1 + {(7 + FIRST) * CALLS - 1}], '{{1}}'"
 AS_WORKER = """max_bytes => 1000000, options => '{"next_claim": true}'"""
 NO_CLAIM = "queues => '{}', worker => 'w', n => 0"
 """The arguments of settle_and_claim when a worker only settles."""
+TASK = f"""enqueue('worker', {PAYLOAD}, headers => '{{"task": "send"}}')"""
+NOTIFIED = """settle_and_claim('{worker}', 'w', 16, options => '{%s"defer_maintenance": true}')"""
+WITH_NEXT_CLAIM = NOTIFIED % '"next_claim": true, "expect_commits": true, '
+
+
+def settle(phase: int, results: str = "null") -> str:
+    """Return the call with which a worker only settles a job of this phase, counted from 0."""
+    lease = f"job_ids => array[$1 + {phase * CALLS}], tokens => '{{1}}'"
+    return f"settle_and_claim({NO_CLAIM}, {lease}, results => {results})"
 
 
 def job(phase: int) -> str:
-    """Return the id and token of a call's job, from one of the first phases, counted from 0."""
-    return f"$1 + {phase * CALLS}, 1"
+    """Return the id and token of a call's job, from one of the phases after the worker's."""
+    return f"$1 + {(FIRST + phase) * CALLS}, 1"
 
 
 def batch(phase: int) -> str:
     """Return the ids and tokens of a call's 100 jobs, from one of the phases that follow those."""
-    last = f"$1 * 100 + {(10 + phase * 100) * CALLS}"
+    last = f"$1 * 100 + {(FIRST + 10 + phase * 100) * CALLS}"
     return f"array(select generate_series({last} - 99, {last})), array_fill(1::bigint, '{{100}}')"
 
 
 # Each call gets its number as $1. The calls of one mapping take turns. Those with an empty name are
 # not counted.
 PHASES = (
+    # The calls for one job of a worker without a backlog, in a queue with the recommended settings.
+    {
+        "worker: enqueue": TASK,
+        "worker: claim": WITH_NEXT_CLAIM,
+        "worker: empty claim": WITH_NEXT_CLAIM,
+        "worker: ack": "ack($1, 1)",
+    },
+    {
+        "": TASK,
+        "worker: claim without next_claim": NOTIFIED % "",
+        "worker: settle": settle(1),
+    },
+    {"": TASK, "worker: plain claim": "claim('worker', 'w')", "worker: result": settle(2, "'{7}'")},
     {"enqueue": "enqueue('plain')"},
     {"enqueue, group": "enqueue('group', group_key => ($1 % 5)::text)"},
     {"": "enqueue('plain')"},
@@ -85,9 +109,7 @@ PHASES = (
     {"": "claim('other', 'w')", "retry": f"retry({job(8)}, 'failed')"},
     {
         "": "claim('plain', 'w')",
-        "settle_and_claim, ack only": (
-            f"settle_and_claim({NO_CLAIM}, job_ids => array[$1 + {9 * CALLS}], tokens => '{{1}}')"
-        ),
+        "settle_and_claim, ack only": settle(FIRST + 9),
     },
     {"claim of 100": "claim('plain', 'w', 100)", "ack_many of 100": f"ack_many({batch(0)})"},
     {"claim of 100, own timeout": "claim('plain', 'w', 100, '1 min')", "": f"ack_many({batch(1)})"},
@@ -105,7 +127,9 @@ WIDENED = {"_time_bucket": ("'100 ms'", "'1000 days'"), "_maintenance_interval":
 SETUP = """
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
 from unnest('{plain,group,other,tasks}'::text[]) name;
-select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');"""
+select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');
+select pgq_sql.create_queue('worker', visibility_timeout => '1 hour', keep_done => '7 days',
+  options => '{"retry_for": "1 day", "max_crashes": 6}');"""
 OTHER = 3
 """The id and version of the queue `other`."""
 

@@ -370,7 +370,7 @@ set local pgq_install.added_functions = '{
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_other_privileges(oid)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_other_privileges(oid)",
 "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
 "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
@@ -603,14 +603,15 @@ set local pgq_install.added_functions = '{
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
-"_wake_groups(queue,text)", "_wake_job(bigint)",
-"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
-"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
-"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
-"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
-"_watermark(bigint)", "_within_lock_share(text,integer,integer)", "_without_causes(text)",
-"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
-"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_waits_without_deadline(bigint,timestamp with time zone)", "_wake_groups(queue,text)",
+"_wake_job(bigint)", "_wake_postponed_jobs(bigint,text,timestamp with time zone)",
+"_wal_timeline()", "_warn_of_capped_delay(queue,interval,interval)",
+"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
+"_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
+"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
+"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_keys(jsonb,text[])",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_written_by_this_xact(xid)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
@@ -4356,6 +4357,7 @@ begin
     '_has_group_limits(bigint)',
     '_has_initial_state(jsonb)',
     '_has_jobs()',
+    '_has_late_jobs(bigint)',
     '_has_other_privileges(oid)',
     '_has_outlasted_children(bigint)',
     '_has_parked_jobs(bigint,text)',
@@ -4956,6 +4958,7 @@ begin
     '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
     '_waiting_groups(bigint,timestamp with time zone)',
     '_waiting_parent_findings()',
+    '_waits_without_deadline(bigint,timestamp with time zone)',
     '_wake(bigint)',
     '_wake_groups(queue,text)',
     '_wake_job(bigint)',
@@ -7850,14 +7853,11 @@ begin
       return;
     end if;
   end loop;
-  if exists (
-    select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
-  then
-    perform pg_notify(_channel(queue_id), case
-      when is_blocked then 'blocked'
-      when can_start and not is_blocked then ''
-      else 'later' end);
-  end if;
+  perform pg_notify(_channel(queue_id), case
+    when is_blocked then 'blocked'
+    when can_start and not is_blocked then ''
+    else 'later' end)
+  from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify;
 end
 $$;
 
@@ -18537,11 +18537,12 @@ comment on function _insert_plain_batch is 'Private: does the same as _insert_ne
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The planner cannot inline _is_paused, so a queue without a pause does not call it.
 create or replace function _is_held_back(target queue, group_key text)
 returns boolean
 language sql
 stable
-return _is_paused(target.id, target.paused)
+return target.paused and _is_paused(target.id, true)
   or group_key is not null and _group_is_blocked(target.id, group_key);
 
 comment on function _is_held_back is 'Private: returns whether a new job must wait for the end of its queue''s pause, or behind parked jobs of its group. It returns null if _group_is_blocked does.';
@@ -43120,45 +43121,60 @@ return interval '500 ms';
 
 comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
 
--- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
+-- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
---         A wait without a deadline ends the search in its lane, which keeps the work bounded.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _first_due_at(target queue, clock timestamptz)
-returns setof timestamptz
-language sql
+-- Notes:  As a subquery, this rare test would be set up in each execution of its caller.
+create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
+returns boolean
+language plpgsql
 stable
+set search_path from current
 as $$
-  select least(_next_due(target), (
-    select min(first_job.run_at)
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot()
-          or j.run_at > clock
-          or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and case when first_job.run_at < clock + interval '50 years' then true
-        else not exists (
-          select from _open_waits(first_job.id) w
-          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
-  ))
+begin
+  return exists (
+    select from _open_waits(job_id) w
+    where w.deadline is null and _is_due_by_wait(run_at, w.created_at, null));
+end
 $$;
 
-comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
+comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
+
+-- _has_late_jobs: returns whether a producer that has ended has left a job below a head of a queue.
+--
+-- Locks:  as _bucket_is_free.
+-- Raises: nothing.
+-- Notes:  Neither a claim nor _first_due_at sees such a job until _recover_late_jobs has run.
+create or replace function _has_late_jobs(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    select
+    from passed_producer p
+    cross join _watermark(p.lane_id) m
+    where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
+      -- Beside an open producer, each call would scan all jobs that have finished since its start.
+      and case when _bucket_is_free(p.lane_id, p.bucket) then exists (
+        select from job j
+        where j.lane_id = p.lane_id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (greatest(p.bucket, m.tail), 0)
+          and (j.run_at, j.id) < (m.head, m.head_id)
+          and j.lease_until is null
+        offset 0) end);
+end
+$$;
+
+comment on function _has_late_jobs is 'Private: returns whether a producer that has ended has left a job below a head of a queue.';
 
 -- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
 -- settled or renewed. The result is null or in the past if they allow one now.
@@ -43230,49 +43246,54 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  stopped_early boolean := _maintenance_is_unfinished(target.id);
   clock constant timestamptz := _now();
-  deferred boolean := false;
+  deferred boolean;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
   -- claim in a tight loop.
-  if stopped_early then
+  if _maintenance_is_unfinished(target.id) then
     perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
+  end if;
+
+  if target.paused then
+    run_at := next_run_at(target.name);
   else
-    if target.paused then
-      run_at := next_run_at(target.name);
-    else
-      run_at := (select * from _first_due_at(target, clock));
-      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
-      deferred := exists (
-        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
-    end if;
+    -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+    select first_due, exists (
+      select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+    into run_at, deferred
+    from _first_due_at(target, clock) first_due;
+  end if;
+  outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+
+  -- An empty queue has no delay.
+  if run_at is not null or deferred then
     due := least(run_at, case when deferred then _now() end);
-    if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+    if coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if _claim_made_progress(target.id) then
-      perform _clear_progress(target.id);
-      stopped_early := delay_ms <= 0;
+    if run_at <= _now() then
+      outcome := 'blocked';
+      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
     end if;
   end if;
 
-  if stopped_early then
-    outcome := 'again';
-    run_at := null;
-    delay_ms := 1;
-  elsif run_at <= _now() then
-    outcome := 'blocked';
-    run_at := case when delay_ms > 0 and due < 'infinity' then due end;
-  else
-    outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
-  end if;
-  -- A job can be due although the claim was empty, for example while another transaction locks it.
-  -- Another claim at once would be empty too.
-  if delay_ms <= 0 then
+  if _claim_made_progress(target.id) then
+    perform _clear_progress(target.id);
+    if delay_ms <= 0 then
+      outcome := 'again';
+      run_at := null;
+      delay_ms := 1;
+    end if;
+  elsif delay_ms <= 0 then
+    -- A job can be due although the claim was empty, for example while another transaction locks
+    -- it. Another claim at once would be empty too.
     delay_ms := 50;
   end if;
 end
@@ -43373,7 +43394,7 @@ comment on function _poll_queues is 'Private: finds the queues that match names 
 
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  none.
+-- Locks:  as _has_late_jobs.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -43384,6 +43405,7 @@ set search_path from current
 as $$
 declare
   polled record;
+  target queue;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
@@ -43402,7 +43424,12 @@ begin
     return max_ms;
   end if;
 
-  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
+  target := _find_queue(queue);
+  -- Such a job is due, and the maintenance of one of the next claims will recover it.
+  if not target.paused and _has_late_jobs(target.id) then
+    max_ms := least(max_ms, 50);
+  end if;
+  return least((_next_claim(target)).delay_ms, max_ms)::integer;
 end
 $$;
 
@@ -43636,6 +43663,49 @@ Example:
   select pgq_sql.wait_begin(queue => 'emails');
   select pgq_sql.wait_end(queue => 'emails');
 $comment$;
+
+-- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
+--         A wait without a deadline ends the search in its lane, which keeps the work bounded.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _first_due_at(target queue, clock timestamptz)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select least((
+    select s.due_at from schedule s
+    where s.queue = target.name and s.due_at < 'infinity'
+    order by s.due_at
+    limit 1
+  ), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not _waits_without_deadline(first_job.id, first_job.run_at) end
+  ))
+$$;
+
+comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
 
 -- _attempt_deadline: records and returns the time at which max_run_time ends the attempt that a
 -- claim is starting, or returns null if there is no limit.
@@ -44750,16 +44820,20 @@ volatile
 set search_path from current
 as $$
 begin
-  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+  -- For one job, ack is much cheaper than a batch. It would reject a result that is too large.
+  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]]
+    and num_nonnulls(actions, errors, delays, resent, error_details, keep_dones) = 0
+    and (results is null
+      or results = array[results[1]] and _oversized_results(job_ids, results) = '{}')
+  then
+    return array[ack(job_ids[1], tokens[1], results[1])];
+  elsif num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
       perform _set_keep_done(job_ids, tokens, keep_dones, actions);
     end if;
     return _settle_mixed(job_ids, tokens, actions, results, errors, delays, resent, error_details);
-  end if;
-  -- Plain acks need no checks of the other arrays, and ack is cheaper than ack_many for one job.
-  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
-    return array[ack(job_ids[1], tokens[1])];
   elsif num_nonnulls(job_ids, tokens) > 0 then
+    -- Plain acks need no checks of the other arrays.
     return array(select a.outcome from ack_many(job_ids, tokens) a);
   end if;
   return array[]::text[];
@@ -45021,50 +45095,48 @@ security definer
 set search_path from current
 as $$
 declare
+  unknown_options jsonb := options;
   outcomes text[];
-  with_next_claim boolean := false;
-  expects_commits boolean := false;
-  defers_maintenance boolean := false;
   target queue;
   commit_check_at timestamptz;
   next_claim record;
 begin
-  -- 1. Read the options. Any key that remains is rejected in stage 3.
-  if options -> 'next_claim' is not null then
-    with_next_claim := _boolean_option(options, 'next_claim');
-    options := options - 'next_claim';
-  end if;
-  if options -> 'expect_commits' is not null then
-    expects_commits := _boolean_option(options, 'expect_commits');
-    options := options - 'expect_commits';
-  end if;
-  if options -> 'defer_maintenance' is not null then
-    defers_maintenance := _boolean_option(options, 'defer_maintenance');
-    options := options - 'defer_maintenance';
+  -- 1. Check the options. Unknown ones are rejected in stage 3.
+  if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
+    -- These are the options of a worker, which need no further check.
+    unknown_options := '{}';
+  elsif jsonb_typeof(options) = 'object' then
+    perform _boolean_option(options, 'next_claim'), _boolean_option(options, 'expect_commits'),
+      _boolean_option(options, 'defer_maintenance');
+    unknown_options := options - '{next_claim,expect_commits,defer_maintenance}'::text[];
   end if;
 
   -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
-  outcomes := _settle_before_claim(
-    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
-  ordinal := 0::bigint;
-  foreach outcome in array coalesce(outcomes, '{}') loop
-    ordinal := ordinal + 1;
-    job_id := job_ids[ordinal];
-    return next;
-  end loop;
+  if job_ids is not null
+    or num_nonnulls(tokens, actions, results, errors, delays, resent, error_details, keep_dones) > 0
+  then
+    outcomes := _settle_before_claim(
+      job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
+    ordinal := 0::bigint;
+    foreach outcome in array coalesce(outcomes, '{}') loop
+      ordinal := ordinal + 1;
+      job_id := job_ids[ordinal];
+      return next;
+    end loop;
+  end if;
 
   -- A call that only settles has no list of queues to check.
-  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and options = '{}' then
+  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}' then
     return;
   end if;
 
   -- 3. Claim.
-  if defers_maintenance then
+  if options -> 'defer_maintenance' = 'true' then
     perform _set_deferred_maintenance(true);
   end if;
   -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
-    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}'
     -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
     -- call with max_bytes.
     and (n > 0 or max_bytes is null)
@@ -45073,23 +45145,24 @@ begin
     select 'claimed', 1::bigint, c.*
     from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
   else
-    perform _check_queue_list(queues, limits, by_group), _check_options(options);
+    perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
-  if defers_maintenance then
+  if options -> 'defer_maintenance' = 'true' then
     perform _set_deferred_maintenance(false);
   end if;
 
   -- 4. Report when to claim again, once for each named queue.
-  if with_next_claim then
+  if options -> 'next_claim' = 'true' then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
       target := _find_queue(queue);
       -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
-      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+      commit_check_at := case
+        when options -> 'expect_commits' = 'true' and not target.paused and _awaits_commit(target)
         then _now() + _commit_check_interval() end;
       next_claim := _next_claim(target);
       outcome := next_claim.outcome;

@@ -1,6 +1,6 @@
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  none.
+-- Locks:  as _has_late_jobs.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -11,6 +11,7 @@ set search_path from current
 as $$
 declare
   polled record;
+  target queue;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
@@ -29,7 +30,12 @@ begin
     return max_ms;
   end if;
 
-  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
+  target := _find_queue(queue);
+  -- Such a job is due, and the maintenance of one of the next claims will recover it.
+  if not target.paused and _has_late_jobs(target.id) then
+    max_ms := least(max_ms, 50);
+  end if;
+  return least((_next_claim(target)).delay_ms, max_ms)::integer;
 end
 $$;
 

@@ -153,8 +153,28 @@ def test_the_default_of_max_ms_finds_a_late_job(queue, open_for):
     queue.pause_sweeps()
     producer.execute("commit")
 
-    queue.sleep(scalar(queue.consumer, "select claim_delay_ms('q')") / 1000)
-    assert queue.claim(1) == ["late"]
+    slept = 0
+    while not (claimed := queue.claim(1)) and slept < 1000:
+        delay = scalar(queue.consumer, "select claim_delay_ms('q')")
+        queue.sleep(delay / 1000)
+        slept += delay
+    assert claimed == ["late"]
+
+
+@pytest.mark.parametrize(("end", "delay"), [("commit", 50), ("rollback", FOREVER)])
+def test_a_late_job_is_due_once_its_producer_has_committed(queue, end, delay):
+    queue.work(1)
+    producer = queue.open_producer()
+    queue.work(4)
+    assert queue.delay() == FOREVER
+
+    producer.execute(end)
+    assert queue.claim(1) == []
+    assert (queue.delay(), queue.delay("q*")) == (delay, delay)
+
+    queue.sleep(1)
+    assert queue.claim(1) == ["late"] * (end == "commit")
+    assert queue.delay() == FOREVER
 
 
 def test_the_producer_of_another_queue_changes_nothing(queue):

@@ -34,7 +34,7 @@ class Trap:
     open, but the response is dropped. Otherwise the server never receives the statement.
     """
 
-    text: bytes
+    text: str | tuple[str, ...]
     executed: bool
     then: Literal["reset", "end", "blackhole"]
     times: int
@@ -43,7 +43,7 @@ class Trap:
     def wait(self) -> None:
         """Wait for the trap to trigger. Each call consumes one trigger."""
         if not self.triggered.acquire(timeout=TIMEOUT):
-            raise AssertionError(f"no statement triggered the trap for {self.text.decode()}")
+            raise AssertionError(f"no statement triggered the trap for {self.text}")
 
 
 class Messages:
@@ -305,14 +305,14 @@ class Proxy:
 
     def trap(
         self,
-        text: str,
+        text: str | tuple[str, ...],
         *,
         executed: bool,
         then: Literal["reset", "end", "blackhole"] = "reset",
         times: int = 1,
     ) -> Trap:
-        """Inject a fault into the next `times` statements that contain `text`."""
-        trap = Trap(text.encode(), executed, then, times)
+        """Inject a fault into the next `times` statements that contain such a text."""
+        trap = Trap(text, executed, then, times)
         self._traps.append(trap)
         return trap
 
@@ -320,12 +320,12 @@ class Proxy:
         """Remove all traps."""
         self._traps.clear()
 
-    def count(self, text: str) -> int:
+    def count(self, text: str | tuple[str, ...]) -> int:
         """Return the number of statements sent that contain `text`."""
 
         async def add_up() -> int:
             seen = sum((link.seen for link in self._links), self._past)
-            return sum(times for sent, times in seen.items() if text.encode() in sent)
+            return sum(times for sent, times in seen.items() if _contains(sent, text))
 
         return self._run_in_loop(add_up())
 
@@ -354,7 +354,7 @@ class Proxy:
 
     def _trap(self, text: bytes) -> Trap | None:
         for trap in self._traps:
-            if trap.times and trap.text in text:
+            if trap.times and _contains(text, trap.text):
                 trap.times -= 1
                 return trap
         return None
@@ -373,3 +373,7 @@ class Proxy:
 
     def _run_in_loop(self, work: Coroutine[Any, Any, T]) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(TIMEOUT)
+
+
+def _contains(statement, text):
+    return any(one.encode() in statement for one in ([text] if isinstance(text, str) else text))

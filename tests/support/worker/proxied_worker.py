@@ -31,8 +31,8 @@ AnyJob: TypeAlias = RunningJob | AsyncRunningJob
 
 WAIT_TIMEOUT = 60.0
 EFFECT = "insert into effects select %s"
-SETTLE = ", job_ids =>"
-"""Text that only a call of settle_and_claim with settlements contains."""
+SETTLE = (", job_ids =>", "), pg_catalog.set_config('lock_timeout'")
+"""The texts that only a worker's settlements contain: in settle_and_claim, and in a lone ack."""
 
 both = pytest.mark.parametrize("kind", ["sync", "async"])
 async_in_lab = pytest.mark.parametrize(
