@@ -12,7 +12,7 @@ import traceback
 from importlib.metadata import version
 from pathlib import Path
 
-from bench.harness import node, task_queues
+from bench.harness import cpu_time, node, task_queues
 from bench.harness.contenders import pgmq_file
 from bench.harness.server import ROOT, Server
 from bench.report import page, results, tables
@@ -46,18 +46,6 @@ def environment(server: Server, rounds: int) -> str:
     )
 
 
-def cpu_ticks() -> tuple[int, int]:
-    """Return the machine's steal time and total CPU time since its start."""
-    ticks = [int(each) for each in Path("/proc/stat").read_text().split()[1:9]]
-    return ticks[-1], sum(ticks)
-
-
-def steal_since(before: tuple[int, int]) -> int:
-    """Return the percentage of steal time since `cpu_ticks` returned `before`."""
-    stolen, total = cpu_ticks()
-    return round(100 * (stolen - before[0]) / max(total - before[1], 1))
-
-
 def main() -> int:
     """Run the selected scenarios and return the number that failed."""
     names = [scenario.name for scenario in SCENARIOS]
@@ -86,11 +74,12 @@ def main() -> int:
         about = environment(server, repeat)
         print(about, tables.OUTPUT_HEADER, sep="\n")
         for scenario in (each for each in SCENARIOS if each.name in chosen):
-            start, ticks = time.monotonic(), cpu_ticks()
+            start, ticks = time.monotonic(), cpu_time.machine_ticks()
             try:
                 rounds = [scenario.measure(server, scale) for _ in range(repeat)]
                 rounds = [{name: round(each[name], 3) for name in sorted(each)} for each in rounds]
-                result = results.Result(environment=about, rounds=rounds, steal=steal_since(ticks))
+                steal = cpu_time.percentage_since(ticks, "steal")
+                result = results.Result(environment=about, rounds=rounds, steal=steal)
                 lines = list(map(tables.output_line, results.comparisons({scenario.name: result})))
             except Exception:
                 failed.append(scenario.name)

@@ -9,6 +9,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
+CPU_STATES = ("user", "nice", "system", "idle", "iowait", "irq", "softirq", "steal")
+
 
 def cpu_seconds(pids: Iterable[int]) -> float:
     """Return the total CPU time of the processes."""
@@ -23,8 +25,7 @@ def cpu_seconds_with_descendants(roots: Iterable[int]) -> float:
     for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
         with suppress(OSError):  # The process has just ended.
             fields = _stat(pid)
-            ended_children = sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
-            seconds[pid] = cpu_seconds([pid]) + ended_children
+            seconds[pid] = cpu_seconds([pid]) + _ended_children(fields)
             children[int(fields[1])].append(pid)
     pids = list(roots)
     for pid in pids:
@@ -32,9 +33,30 @@ def cpu_seconds_with_descendants(roots: Iterable[int]) -> float:
     return sum(seconds[pid] for pid in pids)
 
 
+def cpu_seconds_of_ended_children(pid: int) -> float:
+    """Return the CPU time of a process's children that have ended."""
+    return _ended_children(_stat(pid))
+
+
+def machine_ticks() -> dict[str, int]:
+    """Return the time that the machine's CPUs have spent in each state."""
+    fields = Path("/proc/stat").read_text().split()[1:]
+    return dict(zip(CPU_STATES, map(int, fields), strict=False))
+
+
+def percentage_since(before: dict[str, int], *states: str) -> int:
+    """Return the percentage of time in these states since `machine_ticks` returned `before`."""
+    spent = {state: now - before[state] for state, now in machine_ticks().items()}
+    return round(100 * sum(spent[state] for state in states) / max(sum(spent.values()), 1))
+
+
 def parent(pid: int) -> int:
     """Return the id of a process's parent."""
     return int(_stat(pid)[1])
+
+
+def _ended_children(fields: list[bytes]) -> float:
+    return sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
 
 
 def _stat(pid: int) -> list[bytes]:

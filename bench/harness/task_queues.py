@@ -43,13 +43,15 @@ class TaskLibrary:
     root: Path = ROOT
     """The source tree from which pgq_sql takes its package and schema."""
     has_options: bool = False
-    """True if pgq_sql's task has the recommended options."""
-    queues: int = 1
-    """The number of queues that pgq_sql's worker serves. Only the first receives jobs."""
+    """True if pgq_sql's task has its own `retry_for`, `keep_done` and `on_failure`."""
+    has_result: bool = False
+    """True if pgq_sql's task returns a value."""
+    queue_settings: str = ""
+    """Further arguments of pgq_sql's `create_queue`, each after a comma."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
-RECOMMENDED = replace(OURS, name="recommended", backlog=15_000, has_options=True)
+TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
 OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
 LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
@@ -107,7 +109,9 @@ class TaskQueue:
             url, self._server_pid = stack.enter_context(redis)
         else:
             schema = (
-                our_schema(root=library.root) if library.distribution == OURS.distribution else ""
+                our_schema(library.queue_settings, root=library.root)
+                if library.distribution == OURS.distribution
+                else ""
             )
             self.database = stack.enter_context(server.database(schema))
             url = self.database.dsn
@@ -122,7 +126,7 @@ class TaskQueue:
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
-            "BENCH_QUEUES": str(library.queues),
+            "BENCH_RESULT": str(int(library.has_result)),
             "BENCH_OPTIONS": str(int(library.has_options)),
         }
         self.producer = self.start()

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from bench.report.results import Comparison
-from bench.scenarios import application, task_options
+from bench.scenarios import cost, task_options
 
 
 @dataclass(frozen=True)
@@ -29,32 +29,43 @@ Measured = dict[Line, list[Comparison]]
 NO_OP_TASKS = Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks")
 TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
 NO_OP_WITH_OPTIONS = Line(
-    "Empty a backlog, recommended options", "task-worker", "no-op tasks, recommended options"
+    "Empty a backlog, task options", "task-worker", "no-op tasks, task options"
 )
 ENQUEUE_WITH_OPTIONS = Line(
-    "Enqueue one task, recommended options",
+    "Enqueue one task, task options",
     "task-enqueue",
-    "enqueue of a task, recommended options",
+    "enqueue of a task, task options",
 )
 LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
-BUSY_APPLICATION = f"{application.BUSY}: "
-HEADLINES = [
-    Line("CPU time per job, 5 jobs/s ↓", "light", "Worker, 5 jobs/s: CPU time per job"),
-    Line("CPU time per job, 50 jobs/s ↓", "steady", "Worker, 50 jobs/s: CPU time per job"),
-    TASK_ENQUEUE,
-    ENQUEUE_WITH_OPTIONS,
-    NO_OP_WITH_OPTIONS,
-    Line("Shared database: its CPU time ↓", "application", BUSY_APPLICATION + application.CPU),
-    Line(
-        "Shared database: application's latency ↓",
-        "application",
-        BUSY_APPLICATION + application.P50,
-    ),
-    LIFE,
+QUEUED_JOB = Line("Queued job", "disk", "disk per queued job")
+
+
+def _cost(label: str, figure: str, case: str = cost.CASES[0]) -> Line:
+    return Line(label, "cost", f"{case}: {figure}")
+
+
+HEADLINES = {
+    replace(NO_OP_WITH_OPTIONS, label="One worker, no-op tasks with history"): "procrastinate",
+    replace(TASK_ENQUEUE, label="One producer, one task per call"): "procrastinate",
+    _cost("Median pick-up latency at 10 jobs/s", cost.LATENCY): "procrastinate",
+    _cost("Server CPU time at 10 jobs/s", cost.SERVER): "procrastinate",
+    _cost("CPU time with producer and worker", cost.TOTAL): "procrastinate",
+    _cost("WAL", cost.WAL): "procrastinate",
+    replace(QUEUED_JOB, label="Disk space while queued"): "pgmq",
+}
+"""The README's lines, each with the library that it is compared with."""
+
+CONTESTS = [
+    *(_cost(f"{cost.SERVER} at {case}", cost.SERVER, case) for case in cost.CASES),
+    Line("enqueues on a new connection", "task-options", task_options.NEW),
+    replace(TASK_ENQUEUE, label="a producer's rate"),
+    Line("total CPU time at 200 jobs/s", "steady", "Worker, 200 jobs/s: CPU time per job"),
+    replace(LIFE, label="single jobs in SQL"),
+    Line("no-op jobs", "worker", "Worker, no-op jobs"),
+    Line("an idle worker's latency", "pickup", "Worker, pick-up latency"),
 ]
-HEADLINE_PEERS = ("procrastinate", "Celery", "Dramatiq", "synced Dramatiq", "pgmq")
-"""The README's lines, and the libraries that it compares with."""
+"""The work for which the README names the libraries that are ahead."""
 
 TABLES = {
     "tasks": [
@@ -72,19 +83,24 @@ TABLES = {
         Line("New connection", "task-options", task_options.NEW),
     ],
     "steady": [
-        Line(f"{label}, {rate} jobs/s: {work}", scenario, f"{worker}, {rate} jobs/s: {work}")
-        for label, scenario, worker, rates in (
-            ("`Worker`", "light", "Worker", [5]),
-            ("Recommended options", "light", "recommended options", [5]),
-            ("`AsyncWorker`", "light", "AsyncWorker", [5]),
-            ("`Worker`", "steady", "Worker", [50, 200]),
-            ("`AsyncWorker`", "steady", "AsyncWorker", [50, 200]),
-            ("8 workers", "steady-8", "Worker", [5, 50, 200]),
+        Line(f"{label}, {rate} jobs/s", scenario, f"{worker}, {rate} jobs/s: CPU time per job")
+        for label, scenario, worker in (
+            ("`Worker`", "steady", "Worker"),
+            ("`AsyncWorker`", "steady", "AsyncWorker"),
+            ("8 workers", "steady-8", "Worker"),
         )
-        for work in ("CPU time per job", "latency p50")
-        for rate in rates
+        for rate in (50, 200)
     ],
-    "application": [Line(work, "application", work) for work in application.WORKS],
+    **{
+        name: [_cost(case, figure, case) for case in cost.CASES]
+        for name, figure in {
+            "server_cpu": cost.SERVER,
+            "without_sweep": cost.WITHOUT_SWEEP,
+            "total_cpu": cost.TOTAL,
+            "latency": cost.LATENCY,
+            "wal": cost.WAL,
+        }.items()
+    },
     "pgmq": [
         LIFE,
         Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),
@@ -217,7 +233,7 @@ TABLES = {
         for part in ("router", "shard")
     ],
     "disk": [
-        Line("Queued job", "disk", "disk per queued job"),
+        QUEUED_JOB,
         Line(
             "Finished job, held snapshot",
             "disk",
@@ -248,5 +264,17 @@ TABLES = {
 }
 """The tables by their placeholder in page.txt. In each, all lines have a baseline or none has."""
 
-PLOTS = ("tasks", "pgmq", "libraries", "steps", "claimers", "groups", "snapshot", "disk")
+PLOTS = (
+    "tasks",
+    "server_cpu",
+    "total_cpu",
+    "latency",
+    "pgmq",
+    "libraries",
+    "steps",
+    "claimers",
+    "groups",
+    "snapshot",
+    "disk",
+)
 """The tables that are also plotted."""

@@ -30,6 +30,8 @@ class Comparison:
     scenario: Scenario
     row: Row
     rounds: list[tuple[float, float]]
+    controls: list[float]
+    """Our value divided by the control's in each round, if the row has a control."""
 
     @property
     def peer(self) -> str:
@@ -67,9 +69,33 @@ class Comparison:
         own = self.row.lower_is_better
         return self.scenario.lower_is_better if own is None else own
 
+    @property
+    def noise(self) -> float:
+        """The largest relative difference between our value and the control's."""
+        return max(map(_difference, self.controls), default=0)
+
+    @property
+    def rounds_agree(self) -> bool:
+        """True if the same contender was better in every round."""
+        return not min(self.ratios) <= 1 <= max(self.ratios)
+
+    @property
+    def within_noise(self) -> bool:
+        """True if the rounds disagree, or the control differs as much as the contenders."""
+        return not self.rounds_agree or _difference(self.ratio) <= self.noise
+
+    @property
+    def peer_is_ahead(self) -> bool:
+        """True if the other contender is measurably better."""
+        return not self.within_noise and not self.reaches(1)
+
     def reaches(self, bound: float) -> bool:
         """Return true if the ratio is at least as good as the bound."""
         return self.ratio <= bound if self.lower_is_better else self.ratio >= bound
+
+
+def _difference(ratio: float) -> float:
+    return max(ratio, 1 / ratio) - 1
 
 
 def load(root: Path) -> dict[str, Result]:
@@ -91,5 +117,6 @@ def comparisons(results: dict[str, Result]) -> list[Comparison]:
         for row in scenario.rows:
             stored = [each for each in rounds if row.ours in each and row.against in each]
             if pairs := [(each[row.ours], each[row.against]) for each in stored]:
-                found.append(Comparison(scenario, row, pairs))
+                controls = [each[row.ours] / each[row.control] for each in stored if row.control]
+                found.append(Comparison(scenario, row, pairs, controls))
     return found

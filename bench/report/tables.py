@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Iterable
 from decimal import Decimal
+from statistics import median
 
+from bench.harness.task_queues import PEERS
 from bench.report.layout import Measured
 from bench.report.results import Comparison
 
-TO = "\N{EN DASH}"
+MAX_PEERS = 4
+"""The number of other libraries whose columns fit on a page of the site."""
 OUTPUT_HEADER = """\
-| Scenario | Work | Against | pgq_sql | Other | Unit | Ratio | Range | Target |
-|---|---|---|---:|---:|---|---:|---|---|"""
+| Scenario | Work | Against | pgq_sql | Other | Unit | Ratio | Range | Control | Target |
+|---|---|---|---:|---:|---|---:|---|---|---|"""
 
 
 def number(value: float) -> str:
@@ -22,6 +26,11 @@ def number(value: float) -> str:
 def ratio(value: float) -> str:
     """Format a ratio with two significant digits."""
     return f"{Decimal(f'{value:.1e}'):,f}"
+
+
+def wrap(text: str, indent: str = "") -> str:
+    """Break a paragraph into lines."""
+    return textwrap.fill(text, 120, subsequent_indent=indent, break_on_hyphens=False)
 
 
 def unit(row: Comparison) -> str:
@@ -46,48 +55,52 @@ def output_line(each: Comparison) -> str:
         unit(each),
         f"{each.ratio:.2f}",
         f"{min(each.ratios):.2f} to {max(each.ratios):.2f}",
+        f"{min(each.controls):.2f} to {max(each.controls):.2f}" if each.controls else "",
         f"{target}, {'met' if each.reaches(target) else 'missed'}" if target else "",
     )
 
 
 def against_peers(lines: Measured) -> str:
-    """Return a table with a column for each library."""
+    """Return a table with a column for each library, or a table per store if it is too wide."""
     names = peers(lines)
+    if len(names) <= MAX_PEERS:
+        return _values(lines, names)
+    on_redis = [peer.name for peer in PEERS if peer.on_redis and peer.name in names]
+    others = [name for name in names if name not in on_redis]
+    return f"{_values(lines, others)}\n\n{_values(lines, on_redis)}"
+
+
+def _values(lines: Measured, names: list[str]) -> str:
     body = []
     for line, rows in lines.items():
-        cells = {row.peer: f"{number(row.theirs)}: {_ratio(row)}" for row in rows}
+        cells = {row.peer: number(row.theirs) for row in rows}
         others = (cells.get(name, "") for name in names)
-        body.append(_cells(line.label, unit(rows[0]), number(rows[0].ours), *others))
-    return _table(["Work", "Unit"], ["pgq_sql", *names], body)
+        body.append(_cells(f"{line.label} ({unit(rows[0])})", number(rows[0].ours), *others))
+    return _table(["Work"], ["pgq_sql", *names], body)
 
 
 def against_baselines(lines: Measured) -> str:
     """Return a table that compares each case with another use of pgq_sql."""
     body = (
-        _cells(line.label, line.baseline, unit(row), number(row.ours), _ratio(row))
+        _cells(line.label, line.baseline, unit(row), number(row.ours), ratio(row.ratio))
         for line, [row] in lines.items()
     )
     return _table(["Case", "Compared with", "Unit"], ["Value", "Ratio"], body)
 
 
-def headlines(lines: Measured) -> str:
-    """Return the README's table, which has only the ratios."""
-    names = peers(lines)
+def ranges(lines: Measured) -> str:
+    """Return a table of the median, lowest and highest ratio of each row and of its control."""
     body = []
     for line, rows in lines.items():
-        cells = {row.peer: f"{ratio(row.ratio)}{_range(row)}" for row in rows}
-        body.append(_cells(line.label, *(cells.get(name, "") for name in names)))
-    return _table(["Work"], names, body)
-
-
-def _ratio(row: Comparison) -> str:
-    return f"**{ratio(row.ratio)}**{_range(row)}"
-
-
-def _range(row: Comparison) -> str:
-    """Return the lowest and the highest ratio of the rounds, unless they are the same."""
-    lowest, highest = ratio(min(row.ratios)), ratio(max(row.ratios))
-    return "" if lowest == highest else f" ({lowest}{TO}{highest})"
+        for row in rows:
+            digits = "{:.2f}".format if row.controls else ratio
+            others = {line.baseline or row.peer: row.ratios, "the control": row.controls}
+            body += [
+                _cells(line.label, name, *map(digits, (median(each), min(each), max(each))))
+                for name, each in others.items()
+                if each
+            ]
+    return _table(["Work", "Compared with"], ["Ratio", "Lowest", "Highest"], body)
 
 
 def _cells(*cells: str) -> str:

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from bench.scenarios import (
-    application,
     bare_insert,
     calls,
     claimers,
+    cost,
     disk,
     groups,
     handlers,
     libraries,
     life,
-    light,
     processes,
     resources,
     router,
@@ -31,9 +30,8 @@ from bench.scenarios import (
 
 SCENARIOS = [
     *tasks.SCENARIOS,
-    *light.SCENARIOS,
+    *cost.SCENARIOS,
     *steady.SCENARIOS,
-    *application.SCENARIOS,
     *life.SCENARIOS,
     *calls.SCENARIOS,
     *claimers.SCENARIOS,

@@ -1,26 +1,24 @@
 """The CPU time and memory of the Python workers, on Linux.
 
 `idle` adds the CPU time of a worker and of its server processes over 10 s, after 15 s for the polls
-to back off. Package 0.1.0 runs at the same time on schema release 0001.
+to back off. A `Worker` with one queue runs at the same time.
 """
 
 from __future__ import annotations
 
 import os
-import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import fmean
 
-from bench.harness.baseline import extract_old_package
-from bench.harness.contenders import enqueue, enqueue_many, our_schema
+from bench.harness.contenders import enqueue, enqueue_many
 from bench.harness.cpu_time import cpu_seconds
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import Server, wait_until
 from bench.harness.workers import WORKERS, Library
 
-OLD = "Worker 0.1.0"
+ONE_QUEUE = "Worker, 1 queue"
 BACKENDS = """select pid from pg_stat_activity
     where datname = current_database() and backend_type = 'client backend'
       and pid <> pg_backend_pid()"""
@@ -30,22 +28,21 @@ def idle_cpu(server: Server, scale: float) -> Round:
     """Return the percentage of a core that each idle worker and its sessions use."""
     queues = round(500 * scale)
     create = f"select pgq_sql.create_queue('bench' || n) from generate_series(1, {queues - 1}) n"
+    contenders = {each.name: (each, queues) for each in WORKERS}
+    contenders[ONE_QUEUE] = (Library("Worker"), 1)
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        path = extract_old_package(folder)
-        old = Library(OLD, schema=lambda: our_schema(root=folder), path=path)
         workers = []
-        for library in (old, *WORKERS):
+        for library, served in contenders.values():
             database = stack.enter_context(server.database(library.schema() + create))
             conn = stack.enter_context(database.connect())
             conn.execute(enqueue().script.encode())
-            worker = stack.enter_context(library.start(database, "wait", queues))
+            worker = stack.enter_context(library.start(database, "wait", served))
             worker.next_time()
             workers.append((worker, conn))
         time.sleep(15 * scale)  # The pause between polls grows to poll_interval.
         pids = {
-            worker.name: [worker.popen.pid, *(pid for (pid,) in conn.execute(BACKENDS))]
-            for worker, conn in workers
+            name: [worker.popen.pid, *(pid for (pid,) in conn.execute(BACKENDS))]
+            for name, (worker, conn) in zip(contenders, workers, strict=True)
         }
         before = {name: cpu_seconds(each) for name, each in pids.items()}
         time.sleep(seconds := max(6, 10 * scale))  # Longer than poll_interval.
@@ -81,7 +78,7 @@ SCENARIOS = [
     Scenario(
         "idle",
         idle_cpu,
-        [Row(f"{ours.name}, idle on 500 queues", ours.name, OLD, 0.1) for ours in WORKERS],
+        [Row(f"{ours.name}, idle on 500 queues", ours.name, ONE_QUEUE) for ours in WORKERS],
         unit="% of a core",
         lower_is_better=True,
         long=True,

@@ -4,7 +4,6 @@ One producer enqueues typed tasks at random times, the same for all contenders. 
 slots, and a handler sleeps for 5 ms. CPU time includes the producer, the workers and PostgreSQL or
 Redis, which syncs each write. Latency runs from the intended time of the enqueue to the start of
 the handler. `steady` has one worker, and `steady-8` has eight. The loop is that of loop_app.py.
-The scenario `light` has one worker at 5 jobs/s, which needs a longer run.
 """
 
 from __future__ import annotations
@@ -90,22 +89,22 @@ def start(
     process = queue.start()
     queue.ask("install")
     send(process, "work")
-    _offer(queue, 0, [0])
-    _offer(queue, 1, random_times(WARM_UP, warm_up))
+    offer(queue, 0, [0])
+    offer(queue, 1, random_times(WARM_UP, warm_up))
     return queue
 
 
 def figures_at(rate: int, queue: TaskQueue, first: int, offsets: list[float]) -> Round:
     """Run jobs with numbers from `first`, and return their CPU time and median latency."""
     cpu = queue.cpu_seconds()
-    delays = _offer(queue, first, offsets)
+    delays = offer(queue, first, offsets)
     return {
         f"CPU at {rate}": 1000 * (queue.cpu_seconds() - cpu) / len(offsets),
         f"p50 at {rate}": 1000 * median(delays),
     }
 
 
-def _offer(queue: TaskQueue, first: int, offsets: list[float]) -> list[float]:
+def offer(queue: TaskQueue, first: int, offsets: list[float]) -> list[float]:
     """Run jobs with numbers from `first`, and return their latencies."""
     begin = time.monotonic() + 0.01
     times = [begin + offset for offset in offsets]

@@ -1,4 +1,4 @@
-"""Measures the server's CPU time for the enqueue of a task with the recommended options.
+"""Measures the server's CPU time for the enqueue of a task with its own options.
 
 These are `retry_for`, `keep_done`, and an `on_failure` task in another queue. A bare task has no
 options. Each enqueue uses `conn=` and commits. procrastinate's SQL function gets the same job.
@@ -22,7 +22,6 @@ from psycopg.types.json import Jsonb
 
 from bench.compare import TREE, schema_script
 from bench.harness import task_queues
-from bench.harness.baseline import COMMITS
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server, server_microseconds
 from bench.scenarios.task_cpu import ADDRESS, ITEMS, NO_DISK_WAIT, send_receipt
@@ -32,8 +31,6 @@ from pgq_sql.tasks import Failure, Tasks
 SLICES = 40
 CALLS = 100
 """The calls in a slice."""
-RELEASES = {"0.5": COMMITS["0005"], "0.6": COMMITS["0006"]}
-"""The earlier schemas that are measured, with the working tree's client."""
 DAY = timedelta(days=1)
 APPLICATION = f"create table orders (id serial primary key);\n{NO_DISK_WAIT}\n"
 DEFER = """select unnest(procrastinate_defer_jobs_v1(
@@ -52,19 +49,19 @@ def give_up(failure: Failure) -> None:
     """The follow-up task, which never runs."""
 
 
-def _our_producers(stack: ExitStack, server: Server, revision: str) -> tuple[Producer, Producer]:
-    """Return the producers of the bare task and of the recommended one, on a revision's schema."""
-    database = stack.enter_context(server.database(APPLICATION + schema_script(revision).decode()))
+def _our_producers(stack: ExitStack, server: Server) -> tuple[Producer, Producer]:
+    """Return the producers of the bare task and of the one with options."""
+    database = stack.enter_context(server.database(APPLICATION + schema_script(TREE).decode()))
     tasks = Tasks(stack.enter_context(Client(database.dsn)))
     bare = tasks.task(name="bare", queue="mails")(send_receipt)
     follow_up = tasks.task(queue="failures")(give_up)
-    recommended = tasks.task(
-        name="recommended", queue="mails", retry_for=DAY, keep_done=DAY, on_failure=follow_up
+    with_options = tasks.task(
+        name="with_options", queue="mails", retry_for=DAY, keep_done=DAY, on_failure=follow_up
     )(send_receipt)
     tasks.create_queues()
     return (
         Producer(database, lambda conn: bare.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
-        Producer(database, lambda conn: recommended.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
+        Producer(database, lambda conn: with_options.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
     )
 
 
@@ -86,11 +83,8 @@ def measure(server: Server, scale: float) -> Round:
     """Return each contender's server CPU time per call, on a warm and on a new connection."""
     times: dict[str, list[float]] = defaultdict(list)
     with ExitStack() as stack:
-        producers: dict[str, Producer] = {}
-        earlier = {f" of {release}": commit for release, commit in RELEASES.items()}
-        for suffix, revision in {"": TREE, **earlier}.items():
-            bare, recommended = _our_producers(stack, server, revision)
-            producers |= {f"bare{suffix}": bare, f"recommended{suffix}": recommended}
+        bare, with_options = _our_producers(stack, server)
+        producers = {"bare": bare, "task options": with_options}
         if "procrastinate" in task_queues.peer_versions():
             producers["procrastinate"] = _procrastinate(stack, server)
         warm = {name: stack.enter_context(it.database.connect()) for name, it in producers.items()}
@@ -106,7 +100,7 @@ def measure(server: Server, scale: float) -> Round:
     return {name: statistics.median(each) for name, each in times.items()}
 
 
-WARM = "server CPU of an enqueue with the recommended options"
+WARM = "server CPU of an enqueue with task options"
 NEW = "the same on a new connection"
 
 SCENARIOS = [
@@ -114,21 +108,9 @@ SCENARIOS = [
         "task-options",
         measure,
         [
-            Row(WARM, "recommended", "procrastinate"),
-            Row(NEW, "recommended, new", "procrastinate, new", 3),
+            Row(WARM, "task options", "procrastinate"),
+            Row(NEW, "task options, new", "procrastinate, new", 3),
             Row("bare task on a new connection", "bare, new", "procrastinate, new", 1.6),
-            Row("bare task of 0.6 on a new connection", "bare of 0.6, new", "procrastinate, new"),
-            Row("recommended options against 0.5", "recommended", "bare of 0.5", 1.8),
-            *(
-                Row(f"{work} against {release}", f"{task}{conn}", f"{task} of {release}{conn}")
-                for release in RELEASES
-                for work, task, conn in (
-                    ("recommended options", "recommended", ""),
-                    ("new connection", "recommended", ", new"),
-                    ("bare task", "bare", ""),
-                    ("bare task on a new connection", "bare", ", new"),
-                )
-            ),
         ],
         unit="µs/job",
         lower_is_better=True,

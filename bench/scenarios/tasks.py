@@ -9,7 +9,7 @@
   while 300 jobs wait, so an overloaded library achieves a lower rate, and its latency would keep
   growing in a longer run.
 
-In the first two, pgq_sql runs twice: with a bare task, and with the recommended options.
+In the first two, pgq_sql runs twice: with a bare task, and with a task that has its own options.
 Celery and Dramatiq run twice: with Redis's defaults, and with Redis syncing each write.
 docs/performance.md lists each library's settings, which its module in harness/task_apps applies.
 """
@@ -26,7 +26,7 @@ from bench.harness.server import Server
 from bench.harness.task_queues import (
     OURS,
     PEERS,
-    RECOMMENDED,
+    TASK_OPTIONS,
     TaskLibrary,
     TaskQueue,
     available,
@@ -50,7 +50,7 @@ def enqueue(server: Server, scale: float) -> Round:
     seconds = defaultdict[str, float](float)
     with ExitStack() as stack:
         queues = [
-            TaskQueue(stack, server, library, SLICE) for library in (*available(), RECOMMENDED)
+            TaskQueue(stack, server, library, SLICE) for library in (*available(), TASK_OPTIONS)
         ]
         for queue in queues:
             queue.ask("install")
@@ -67,7 +67,7 @@ def enqueue(server: Server, scale: float) -> Round:
 def drain(server: Server, scale: float) -> Round:
     """Return the no-op jobs per second of one worker process of each library."""
     return {
-        each.name: _drain(server, each, scale) for each in shuffled([*available(), RECOMMENDED])
+        each.name: _drain(server, each, scale) for each in shuffled([*available(), TASK_OPTIONS])
     }
 
 
@@ -125,7 +125,7 @@ def _latency(server: Server, library: TaskLibrary, scale: float) -> Round:
 
 
 def _rows(work: str) -> list[Row]:
-    variants = {work: OURS, f"{work}, recommended options": RECOMMENDED}
+    variants = {work: OURS, f"{work}, task options": TASK_OPTIONS}
     return [Row(label, ours.name, peer.name) for label, ours in variants.items() for peer in PEERS]
 
 

@@ -17,7 +17,7 @@ ADDRESS = "customer@example.com"
 """The second argument of every call."""
 PROCESSES = int(os.environ["BENCH_PROCESSES"])
 HAS_OPTIONS = bool(int(os.environ["BENCH_OPTIONS"]))
-QUEUES = int(os.environ["BENCH_QUEUES"])
+HAS_RESULT = bool(int(os.environ["BENCH_RESULT"]))
 SLOTS = 16
 """The concurrency of each worker process, if the handler sleeps."""
 

@@ -1,11 +1,10 @@
-"""A typed task of pgq_sql, which is bare or has the recommended options.
+"""A typed task of pgq_sql, which is bare, has its own options or returns a value.
 
 The worker has default settings, except for the concurrency of sleeping handlers.
 """
 
+from collections.abc import Callable
 from datetime import timedelta
-
-import psycopg
 
 from bench.harness.task_apps import job
 from pgq_sql import Client
@@ -13,7 +12,6 @@ from pgq_sql.tasks import Failure, Tasks
 
 PROCESSES = job.PROCESSES
 DAY = timedelta(days=1)
-IDLE_QUEUES = [f"idle{n}" for n in range(1, job.QUEUES)]
 tasks = Tasks(Client(job.URL))
 
 
@@ -22,20 +20,21 @@ def give_up(failure: Failure) -> None:
     """The follow-up task, which never runs."""
 
 
+def handle_with_result(number: int, address: str) -> dict[str, int]:
+    """Run the handler, and return a value for the worker to store."""
+    job.handle(number, address)
+    return {"receipt": number}
+
+
+handler: Callable[[int, str], object] = handle_with_result if job.HAS_RESULT else job.handle
 if job.HAS_OPTIONS:
-    task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(job.handle)
+    task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(handler)
 else:
-    task = tasks.task(queue="bench")(job.handle)
-# A worker serves the queue of each task.
-for queue in IDLE_QUEUES:
-    tasks.task(name=queue, queue=queue)(job.handle)
+    task = tasks.task(queue="bench")(handler)
 
 
 def install() -> None:
-    """Create the idle queues. The database already has the schema and the queue `bench`."""
-    with psycopg.connect(job.URL, autocommit=True) as conn:
-        for name in IDLE_QUEUES:
-            conn.execute("select pgq_sql.create_queue(%s)", [name])
+    """Do nothing, because the database already has the schema and the queue."""
 
 
 def enqueue(number: int) -> None:

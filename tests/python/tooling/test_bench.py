@@ -14,7 +14,7 @@ from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import layout, page, results, tables
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS, steps
+from bench.scenarios import SCENARIOS, cost, steps
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,8 @@ def test_stored_results_belong_to_scenarios():
 def test_each_line_of_the_pages_names_a_row_and_stands_once():
     rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
     lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
-    assert set(lines) | {(line.scenario, line.work) for line in layout.HEADLINES} <= rows
+    summary = [*layout.HEADLINES, *layout.CONTESTS]
+    assert set(lines) | {(line.scenario, line.work) for line in summary} <= rows
     assert len(set(lines)) == len(lines)
 
 
@@ -44,17 +45,18 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
     results.save(tmp_path, "life-1", {"environment": "Monday.", "rounds": rounds})
     rounds = [{"fifo": 3, "fifo, empty": 2}]
     results.save(tmp_path, "held-group", {"environment": "Tuesday.", "rounds": rounds})
-    rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker 0.1.0": 20}]
+    rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker, 1 queue": 20}]
     results.save(tmp_path, "idle", {"environment": "Wednesday.", "rounds": rounds})
     page.write(tmp_path)
 
     text = (tmp_path / "docs/performance.md").read_text()
-    assert [line for line in text.splitlines() if line.startswith("|") and "**" in line] == [
-        "| Enqueue, claim and ack 1 job | jobs/s | 60.0 | 100: **0.60** (0.50\N{EN DASH}0.90) |",
-        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | **1.5** |",
-    ]
+    assert {
+        "| Enqueue, claim and ack 1 job (jobs/s) | 60.0 | 100 |",
+        "| Enqueue, claim and ack 1 job | pgmq | 0.60 | 0.50 | 0.90 |",
+        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | 1.5 |",
+    } <= set(text.splitlines())
     assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
-    assert "| Enqueue, claim and ack 1 job | 0.60 " in (tmp_path / "README.md").read_text()
+    assert "ahead in: single jobs in SQL (pgmq)." in (tmp_path / "README.md").read_text()
     plots = {f"plots/{path.name}" for path in (tmp_path / "docs/plots").iterdir()}
     assert (
         plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
@@ -67,13 +69,40 @@ def test_published_ratios_have_two_significant_digits():
     assert " ".join(map(tables.ratio, values)) == expected
 
 
-def test_output_shows_whether_a_target_is_met():
-    rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker 0.1.0": 20}]
-    rows = results.comparisons({"idle": {"environment": "", "rounds": rounds}})
-    assert [tables.output_line(row).partition("↓ | ")[2] for row in rows] == [
-        "0.05 | 0.05 to 0.05 | 0.1, met |",
-        "0.20 | 0.20 to 0.20 | 0.1, missed |",
-    ]
+def cost_result(peer_values, control):
+    """Return a result in which pgq_sql's server takes 2 ms per job at 10 jobs/s."""
+    row = cost.ROWS[0]
+    load = {f"{cost.BUSY}, {minute.name}": 40 for minute in cost.MINUTES}
+    rounds = [{row.ours: 2, row.against: n, row.control: control, **load} for n in peer_values]
+    return {"environment": "", "rounds": rounds}
+
+
+@pytest.mark.parametrize(
+    ("peer_values", "control", "shown", "behind"),
+    [
+        ([3, 3, 3], 2.1, True, False),
+        ([1, 1, 1], 2.1, True, True),
+        ([1, 1, 1], 1, False, False),
+        ([1, 1, 1], 4, False, False),
+        ([1, 1, 3], 2.1, False, False),
+    ],
+)
+def test_only_a_measurable_difference_is_published(tmp_path, peer_values, control, shown, behind):
+    results.save(tmp_path, "cost", cost_result(peer_values, control))
+    page.write(tmp_path)
+    text, readme = page.render(tmp_path).values()
+    assert ("| 10 jobs/s (ms/job ↓) | 2.00 |" in text) == shown
+    assert (tmp_path / "docs/plots/server_cpu.png").exists() == shown
+    assert ("no measurable difference" in text) != shown
+    assert ("no measurable difference" in readme) != shown
+    assert ("Others are ahead" in readme) == behind
+    assert "**2.00 ms/job**" in readme
+
+
+@pytest.mark.parametrize(("peer", "verdict"), [(4, "met"), (1, "missed")])
+def test_output_shows_the_control_and_whether_a_target_is_met(peer, verdict):
+    [row] = results.comparisons({"cost": cost_result([peer], control=2.5)})
+    assert tables.output_line(row).endswith(f"| 0.80 to 0.80 | 1.0, {verdict} |")
 
 
 def test_instructions_are_counted_with_widened_constants():
@@ -98,11 +127,14 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.name)
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     monkeypatch.setattr(node, "version", lambda: None)
-    expected = {name for row in scenario.rows for name in (row.ours, row.against)}
+    expected = {
+        name for row in scenario.rows for name in (row.ours, row.against, row.control) if name
+    }
     skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
     skipped |= set(node.PACKAGES) | (set() if steps.dbos_version() else {steps.DBOS.name})
     expected = {name for name in expected if name.partition(",")[0] not in skipped}
-    assert set(scenario.measure(bench_server, QUICK_SCALE)) == expected
+    measured = scenario.measure(bench_server, QUICK_SCALE)
+    assert {name for name in measured if not name.startswith(cost.BUSY)} == expected
 
 
 @pytest.mark.slow
