@@ -26,7 +26,7 @@ CALLS_PER_ROUND = 20
 ROUNDS_PER_SESSION = 10
 """Backend processes differ in speed by a few percent, so each schema uses many of them."""
 
-RECOMMENDED = (
+TASK_OPTIONS = (
     """headers => '{"task": "send"}', options => '{"retry_for": "1 day", "keep_done": "1 day","""
     """ "on_failure": {"queue": "plain", "headers": {"task": "give_up"}}}'"""
 )
@@ -39,7 +39,7 @@ WORKLOADS = {
     "dedup": ("", "enqueue(%s, dedup_key => random()::text)", 1),
     "group": ("", "enqueue(%s, group_key => (random() * 5)::int::text)", 1),
     "history": (", keep_done => '1 day'", "enqueue(%s)", 1),
-    "task": ("", f"enqueue(%s, {RECOMMENDED})", 1),
+    "task": ("", f"enqueue(%s, {TASK_OPTIONS})", 1),
     "batch": ("", "enqueue_many(%s, array_fill('{}'::jsonb, '{50}'))", 50),
 }
 

@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
 
-from bench.compare import RECOMMENDED, TREE, schema_script
+from bench.compare import TASK_OPTIONS, TREE, schema_script
 from bench.harness.contenders import PAYLOAD, bare_insert
 from bench.harness.server import Server
 from pgq_sql._local_server._launcher import Cluster, as_account, find_bindir
@@ -79,7 +79,7 @@ PHASES = (
     {"": "enqueue('plain')"},
     {"": "enqueue('kept')"},
     {"": "enqueue('kept')"},
-    {"enqueue, recommended options": f"enqueue('tasks', {RECOMMENDED})"},
+    {"enqueue, task options": f"enqueue('tasks', {TASK_OPTIONS})"},
     {"enqueue, headers": """enqueue('tasks', headers => '{"task": "send"}')"""},
     {"": "enqueue('tasks')"},
     {"": "enqueue('other')"},
@@ -99,8 +99,8 @@ PHASES = (
     {"": "claim('kept', 'w')", "first heartbeat": f"heartbeat({job(4)})"},
     {"later heartbeat": f"heartbeat({job(4)})", "": f"ack({job(4)})"},
     {
-        "claim, recommended options": "claim('tasks', 'w')",
-        "ack, recommended options": f"ack({job(5)})",
+        "claim, task options": "claim('tasks', 'w')",
+        "ack, task options": f"ack({job(5)})",
     },
     {"": "claim('tasks', 'w')", "dead_letter": f"dead_letter({job(6)})"},
     # Each call acks the job that the call before it has claimed.
