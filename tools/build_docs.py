@@ -2,7 +2,8 @@
 
 The pages are written for GitHub. This script copies them to a temporary folder with the
 repository's layout, adds a page for each source file or folder that they link to, and runs Sphinx
-with the settings in tools/site/conf.py. docs/README.md is the navigation.
+with the settings in tools/site/conf.py. docs/README.md is the navigation: each of its sections
+becomes a collapsed group of the sidebar.
 """
 
 from __future__ import annotations
@@ -41,13 +42,22 @@ def links(page: Path, text: str) -> Iterator[Path]:
                 yield Path(os.path.normpath(page.parent / unquote(url.path)))
 
 
-def navigation(root: Path) -> dict[str, list[Path]]:
-    """Return the pages under each heading of the index, each where the index first links to it."""
-    index = root / INDEX
-    sections, seen = {"": [index]}, {index, root / "README.md"}
+def groups(root: Path) -> dict[Path, str]:
+    """Return each section of the index as a page, which exists only in the site."""
+    index, pages = root / INDEX, {}
     for section in re.split(r"^## ", index.read_text(), flags=re.MULTILINE)[1:]:
+        name = re.sub(r"\W+", "-", section.partition("\n")[0].lower())
+        pages[index.with_name(f"index-{name}.md")] = "# " + section.replace("\n### ", "\n## ")
+    return pages
+
+
+def navigation(root: Path) -> dict[Path, list[Path]]:
+    """Return the pages of each group, each where the index first links to it."""
+    index = root / INDEX
+    sections, seen = {}, {index, root / "README.md"}
+    for group, section in groups(root).items():
         pages = [page for page in dict.fromkeys(links(index, section)) if page not in seen]
-        sections[section.partition("\n")[0]] = [page for page in pages if page.suffix == ".md"]
+        sections[group] = [page for page in pages if page.suffix == ".md"]
         seen.update(pages)
     return sections
 
@@ -58,14 +68,10 @@ def subpages(page: Path) -> list[Path]:
     return [one for one in found if one.parent == page.with_suffix("") and one.suffix == ".md"]
 
 
-def toctrees(root: Path, sections: dict[str, list[Path]]) -> str:
-    """Return the navigation as directives for a page in the folder `root`."""
-    text = ""
-    for title, pages in sections.items():
-        names = "".join(f"{page.relative_to(root)}\n" for page in pages)
-        caption = f":caption: {title}\n" if title else ""
-        text += f"\n```{{toctree}}\n:hidden:\n{caption}\n{names}```\n"
-    return text
+def toctree(root: Path, pages: list[Path]) -> str:
+    """Return the directive that puts these pages below the current one in the sidebar."""
+    names = "".join(f"/{page.relative_to(root).as_posix()}\n" for page in pages)
+    return f"\n```{{toctree}}\n:hidden:\n\n{names}```\n"
 
 
 def source_page(path: Path, title: str) -> str:
@@ -83,7 +89,7 @@ def source_page(path: Path, title: str) -> str:
 def stage(root: Path, folder: Path) -> list[str]:
     """Write Sphinx's sources to the folder. Return the missing files and the unlisted pages."""
     sections = navigation(root)
-    listed = {page for pages in sections.values() for page in pages}
+    listed = {root / INDEX} | {page for pages in sections.values() for page in pages}
     listed.update([one for page in listed for one in subpages(page)])
     unlisted = sorted(set(root.glob("docs/**/*.md")) - listed)
     problems = [f"{INDEX}: no link to {page.relative_to(root)}" for page in unlisted]
@@ -98,11 +104,11 @@ def stage(root: Path, folder: Path) -> list[str]:
             # MyST resolves a link to `job.sql` to the page `job.sql.md`.
             text, name = source_page(path, str(name)), Path(f"{name}.md")
         elif path == root / "README.md":
-            text = path.read_text() + toctrees(root, sections)
+            text = path.read_text() + toctree(root, [*sections, root / INDEX])
         else:
             text = ("" if path in listed else UNLISTED) + path.read_text()
             if nested := subpages(path):
-                text += toctrees(path.parent, {"": nested})
+                text += toctree(root, nested)
         # MyST would not resolve a link to a folder that ends with a slash.
         (folder / name).write_text(re.sub(r"(\]\([\w./-]+)/\)", r"\1)", text))
         for target in links(path, text):
@@ -110,6 +116,9 @@ def stage(root: Path, folder: Path) -> list[str]:
                 problems.append(f"{name}: broken link to {os.path.relpath(target, root)}")
             elif target not in pending:
                 pending.append(target)
+    for group, text in groups(root).items():
+        page = f"---\nnosearch: true\n---\n{text}{toctree(root, sections[group])}"
+        (folder / group.relative_to(root)).write_text(page)
     return problems
 
 

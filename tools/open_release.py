@@ -139,7 +139,7 @@ def _raise_versions(edits: Edits, frozen: Release, opened: Release) -> None:
     for path, form in WITH_PACKAGE_VERSION.items():
         edits.replace(path, form.format(frozen.package), form.format(opened.package))
     heading = f"## Package {opened.package}, schema {opened.schema}"
-    edits.replace("CHANGELOG.md", "\n## ", f"\n{heading}\n\n## ")
+    edits.replace("CHANGELOG.md", "\n## ", f"\n{heading}\n\nThis release is in development.\n\n## ")
 
 
 def _register_for_tests(edits: Edits, frozen: Release, commit: str) -> None:

@@ -30,7 +30,8 @@ impossible. After n trials without one, the 95% upper confidence bound on their 
 assuming independent trials.
 
 An experiment that lists [claim paths](internals/testing.md#claim-paths) fails unless a claim leases
-a job on each. A trigger counts those leases. Figures without such counts were measured without it.
+a job on each. The records in `tests/lab/results` have the number of leases on each path, and each
+experiment's other counters.
 """
 
 
@@ -68,7 +69,10 @@ def section(record):
     experiment = EXPERIMENTS[record.experiment]
     method = experiment.__doc__ + required_paths(experiment)
     lines = [f"## {record.experiment.capitalize()}", "", method, "| Measure | Value |", "|---|---|"]
+    counters = ("leases by claim path: ", *getattr(experiment, "COUNTERS", ()))
     for label, value in record.figures.items():
+        if label.startswith(counters):
+            continue
         lines.append(f"| {label} | {value if isinstance(value, str) else format(value, ',')} |")
     lines += [f"| **{label}** | **{count}** |" for label, count in record.violations.items()]
     if trials := record.figures.get(getattr(experiment, "TRIALS", None)):

@@ -51,6 +51,12 @@ _VALUES = (
 )
 
 
+def later_releases() -> dict[str, str]:
+    """Return the first release of each filter key and value, for the SQL reference."""
+    keys = {f'the filter key "{key}"': release for key, release in _FILTER_KEYS.items()}
+    return keys | {value.description: value.release for value in _VALUES}
+
+
 def rejected_value(message: str, detail: str) -> LaterValue | None:
     """Return the value that an error with SQLSTATE 22023 rejects, if a later release accepts it."""
     for value in _VALUES:

@@ -30,7 +30,7 @@ from support.schema.schema_lint import RULES
 
 sys.path.insert(0, str(ROOT / "tools"))
 
-from build_reference import PAGE, render
+from build_reference import render, stored
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -237,4 +237,4 @@ def _catalog_failure(conn):
     for rule in RULES:
         if rule(conn):
             return rule.__name__
-    return None if render(conn) == PAGE.read_text() else "test_reference_is_fresh"
+    return None if render(conn) == stored() else "test_reference_is_fresh"

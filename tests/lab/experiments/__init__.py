@@ -4,6 +4,7 @@ Each module defines `run(options)`, which returns an `Outcome`. Its docstring, i
 summary and the method on the page. It may also define:
 
 CLAIM_PATHS       the paths of harness/claim_paths.py on which its `Outcome` must have leases
+COUNTERS          the beginnings of the labels of figures that the record has and the page omits
 MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
 TRIALS            the label of the figure that counts the opportunities for a violation

@@ -27,6 +27,7 @@ from support.postgres.cluster import server_with_plproxy
 from support.postgres.servers import wait_until
 from support.worker.workers import running
 
+COUNTERS = ("deliveries",)
 TRIALS = "jobs committed"
 CLAIM_PATHS = ("plain",)
 BATCH = 50

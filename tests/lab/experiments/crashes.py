@@ -18,6 +18,7 @@ from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
+COUNTERS = ("fault:", "jobs acked", "jobs whose", "jobs rolled", "ids of")
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "jobs committed"
 CLAIM_PATHS = ("plain",)

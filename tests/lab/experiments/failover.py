@@ -18,6 +18,7 @@ from harness.load.failover import Cluster, Failovers
 from lab.environment import describe, private_server
 from lab.records import Outcome
 
+COUNTERS = ("synchronous: jobs whose",)
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "synchronous: jobs committed"
 CLAIM_PATHS = ("plain",)

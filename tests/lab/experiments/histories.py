@@ -22,6 +22,7 @@ from harness.load import order, order_faults, stress, stress_faults
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
+COUNTERS = ("leases", "dependents", "dead letters", "cancelled jobs")
 MINUTES = 10
 PROMISES = (1, 2, 3, 4, 7, 11, 12, 13, 14)
 TRIALS = "jobs"

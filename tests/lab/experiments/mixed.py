@@ -18,6 +18,7 @@ from harness.load.mixed import MixedLoad
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 
+COUNTERS = ("scheduled runs",)
 MINUTES = 5
 PROMISES = (1, 4, 5, 9)
 TRIALS = "jobs"

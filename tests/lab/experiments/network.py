@@ -11,6 +11,7 @@ from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.postgres.proxy import Proxy
 
+COUNTERS = ("enqueues resent",)
 MINUTES = 3
 PROMISES = (1, 9, 11)
 TRIALS = "jobs"

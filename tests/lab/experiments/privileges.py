@@ -19,6 +19,7 @@ from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
+COUNTERS = ("polls during", "random statements that")
 MINUTES = 5
 PROMISES = (8,)
 

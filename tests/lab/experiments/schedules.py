@@ -10,6 +10,8 @@ from harness.oracles.schedule_simulation import ScheduleSimulation, plans
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
+COUNTERS = ("sweeps rolled", "sessions")
+
 
 def add_options(add):
     add("--days", type=int, default=365, help="default: %(default)s")

@@ -22,6 +22,7 @@ from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
+COUNTERS = ("distinct pairs",)
 MINUTES = 5
 PROMISES = (1, 2, 3, 4, 5, 6, 7, 10)
 TRIALS = "calls"

@@ -22,6 +22,7 @@ from harness.load.signals import Signals
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 
+COUNTERS = ("step effects", "signals", "second signals")
 PROMISES = (16, 17, 18)
 TRIALS = "jobs"
 CLAIM_PATHS = ("plain",)

@@ -18,7 +18,7 @@ not determine the latencies.
 
 The producer's transaction also notifies a plain LISTEN loop. A job's *extra wait* is the start of
 its first attempt minus the time at which that loop received the notification. It has no limit here,
-because of the fast clock. Results without extra waits were measured without the loop.
+because of the fast clock.
 
 The experiment takes a sample every 10 seconds and writes it to `build/soak`. A figure levels off if
 it rises by no more than this from the middle third of the run to the last:
@@ -54,6 +54,14 @@ from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 from support.postgres.servers import ROOT
 
+COUNTERS = (
+    "attempts that",
+    "leases left",
+    "jobs that died",
+    "scheduled runs",
+    "most worker",
+    "tables and",
+)
 MINUTES = 60
 PROMISES = (1, 5)
 CLAIM_PATHS = ("plain",)

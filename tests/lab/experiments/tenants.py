@@ -28,6 +28,7 @@ from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 from support.postgres.private_server import Node
 
+COUNTERS = ("attempts that", "pauses", "resumes", "changes of", "jobs postponed")
 MINUTES = 2
 PROMISES = (12, 15)
 TRIALS = "attempts started"

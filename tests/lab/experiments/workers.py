@@ -17,6 +17,7 @@ from harness.load.chaos import Chaos, random_faults
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 
+COUNTERS = ("sessions terminated", "job effects", "settlements")
 MINUTES = 5
 PROMISES = (1, 2, 4, 5, 9)
 TRIALS = "jobs"

@@ -7,7 +7,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from support.integrations.django_project import Project
 
-GUIDE = Path(__file__).parents[3] / "docs/reference/tasks.md"
+GUIDE = Path(__file__).parents[3] / "docs/howto/tasks.md"
 
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}

@@ -19,15 +19,14 @@ from support.postgres.servers import psql, wait_until
 from support.postgres.sql import scalar
 
 PAGE = "docs/howto/alembic.md"
-REFERENCE = "docs/reference/alembic.md"
-TENANTS = f"{REFERENCE}#Revisions that run once per tenant"
+TENANTS = f"{PAGE}#Revisions that run once per tenant"
 
 INSTALL = re.search(r"(?s)```python\n(.*?)```", text_of(PAGE))[1]
 INSTALL_UNCHECKED = re.sub(r'(?s)op\.execute\(""".*"""\)', "", INSTALL)
 CONFIGURE = code(f"{PAGE}#Configure `env.py`", "python")
 QUEUES = code(f"{PAGE}#Create queues in a revision", "python")
-LOCK = code(f"{REFERENCE}#Migrate from several replicas", "python")
-KEEP = code(f"{REFERENCE}#Existing revisions of tenants", "python")
+LOCK = code(f"{PAGE}#Migrate from several replicas", "python")
+KEEP = code(f"{PAGE}#Existing revisions of tenants", "python")
 
 ENV = """\
 import os

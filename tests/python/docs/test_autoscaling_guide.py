@@ -1,4 +1,4 @@
-"""Runs the autoscaler's query of workers.md, with no worker and only the capability it names."""
+"""Runs the autoscaler's query of the manual, with no worker and only the capability it names."""
 
 import re
 
@@ -8,7 +8,7 @@ from support.pages import code, set_clock, text_of
 from support.postgres.sql import scalar
 from support.schema.cost import buffers
 
-SECTION = "docs/reference/worker.md#Autoscaling"
+SECTION = "docs/howto/autoscaling.md#Autoscaling"
 QUERY = code(SECTION, "sql")
 
 JOB = "select enqueue('mails');"

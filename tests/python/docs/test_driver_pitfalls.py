@@ -1,4 +1,4 @@
-"""Runs the pitfalls and remedies of drivers.md with the real npm packages.
+"""Runs the pitfalls and remedies of other-languages.md with the real npm packages.
 
 CI runs those of `pg` and postgres.js. `make lab` also runs those of Prisma and Drizzle.
 """
@@ -31,7 +31,7 @@ datasource db {
 
 def pitfall(driver, words):
     """Return the first code span of a row's problem, and that of its remedy."""
-    table = text_of("docs/reference/drivers.md")
+    table = text_of("docs/howto/other-languages.md#Driver pitfalls")
     rows = re.findall(rf"(?m)^\| {re.escape(driver)} \| (.*) \| (.*) \|$", table)
     (row,) = (row for row in rows if words in row[0])
     return [re.search(r"`(.*?)`", cell)[1] for cell in row]

@@ -12,6 +12,8 @@ from pgq_sql.tasks import current_job
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, create_queues, run_sql, set_clock
 
+CHAIN = code("docs/howto/trees.md#Chains of jobs", "python")
+
 
 @pytest.fixture
 def app(database, monkeypatch):
@@ -24,7 +26,8 @@ def app(database, monkeypatch):
 
 
 def run_python(page, names):
-    exec(code(f"docs/howto/{page}", "python"), names)
+    """Run a page's Python, except the chain, which needs the tasks of its own test."""
+    exec(code(f"docs/howto/{page}", "python").replace(CHAIN, ""), names)
 
 
 @pytest.mark.parametrize(
@@ -34,10 +37,10 @@ def test_sql_returns_the_rows_shown(conn, page):
     run_sql(conn, f"docs/howto/{page}.md", pause=0.001)
 
 
-def test_the_aligned_window_of_the_reference_ends_at_six(conn):
+def test_the_aligned_window_ends_at_six(conn):
     for seconds in (-1, 0, 86399):
         set_clock(conn, "timestamptz '2040-01-01 06:00+00'", seconds)
-        conn.execute(code("docs/reference/keys.md", "sql"))
+        conn.execute(code("docs/howto/dedup.md#Windows", "sql"))
 
     assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (2,)
 
@@ -171,7 +174,7 @@ def test_a_chain_of_jobs_stops_at_a_failure(conn, app, failing):
         return task
 
     names = app | {name: define(name) for name in order}
-    exec(code("docs/reference/steps.md#Chains of jobs", "python"), names)
+    exec(CHAIN, names)
     app["tasks"].worker().run(until_idle=True)
 
     assert calls == order[: order.index(failing or "ship") + 1]

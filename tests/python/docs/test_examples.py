@@ -46,7 +46,7 @@ def test_enqueue_options(conn):
 
 @PACES
 def test_steps(conn, pause):
-    run_sql(conn, "docs/reference/steps.md", pause)
+    run_sql(conn, "docs/howto/steps.md", pause)
 
     assert queue_is_empty(conn)
 
@@ -54,7 +54,7 @@ def test_steps(conn, pause):
 def test_worker_report(conn):
     conn.execute("select pgq_sql.create_queue('mails')")
 
-    run_sql(conn, "docs/reference/metrics.md", pause=0)
+    run_sql(conn, "docs/howto/metrics.md", pause=0)
 
     workers = conn.execute("select worker, running from pgq_sql.workers")
     assert workers.fetchall() == [("mailer", 3)]
@@ -67,7 +67,7 @@ def move_from_pgmq(conn):
     """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
     conn.execute(distribution("pgmq").locate_file("pgmq/sql/pgmq.sql").read_text())
     conn.execute("select pgmq.create('orders')")
-    (create, _), (move, _) = STATEMENT.findall(code("docs/reference/other-queues.md", "sql"))
+    (create, _), (move, _) = STATEMENT.findall(code("docs/howto/from-other-queues.md", "sql"))
     conn.execute(create)
     return move
 

@@ -36,7 +36,7 @@ def hooks(client, database, monkeypatch):
 
 
 def test_a_call_overrides_its_task_and_a_task_its_queue(hooks, client, conn):
-    exec(code("docs/reference/retries.md", "python"), {**vars(hooks), "client": client})
+    exec(code(f"{RETRIES}#Precedence", "python"), {**vars(hooks), "client": client})
     hooks.notify.enqueue("unused")
     client.enqueue("webhooks", {})
 

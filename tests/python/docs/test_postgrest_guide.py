@@ -1,4 +1,4 @@
-"""Runs the wrapper of postgrest.md as PostgREST would, and the CTE of drivers.md."""
+"""Runs the wrapper of postgrest.md as PostgREST would, and the CTE of other-languages.md."""
 
 import json
 import re
@@ -59,7 +59,7 @@ def test_rejected_requests(conn, post, name, claims, year, message):
 
 
 def test_a_call_in_an_unreferenced_cte_is_not_executed(conn):
-    pitfalls = text_of("docs/reference/drivers.md")
+    pitfalls = text_of("docs/howto/other-languages.md#Driver pitfalls")
     query = re.search(r"`(with job as [^`]+)`", pitfalls)[1].replace("...", "'q'")
     conn.execute("select pgq_sql.create_queue('q')")
 

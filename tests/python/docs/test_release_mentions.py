@@ -1,4 +1,4 @@
-"""Only docs/reference/releases.md says which release a feature needs.
+"""Only the generated "Since" lines and the pages on upgrades name a release.
 
 The generated reference pages contain the public docstrings, the help and the SQL comments.
 """
@@ -11,15 +11,15 @@ import pytest
 from pgq_sql._sql_interface._catalog import FUNCTIONS
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-RELEASES = DOCS / "reference" / "releases.md"
-UPGRADES = (DOCS / "howto" / "upgrade.md", DOCS / "reference" / "earlier-upgrades.md")
+UPGRADES = (DOCS / "howto" / "upgrade.md", DOCS / "reference" / "compatibility.md")
 
 EXAMPLE = re.compile(r"```.*?```|`[^`]*`|such\s+as\s+'?\d+|=\"\d+\"", re.DOTALL)
+SINCE = re.compile(r"Since: \d{4}|\| \d{4} \|$", re.MULTILINE)
 RELEASE = re.compile(r"(?<![\w.,+-])00(?!00)\d\d(?![\w-])|\b(?:[Pp]ackage|[Rr]elease)s?\s+0\.\d+")
 
 
 def mentions(text):
-    return RELEASE.findall(EXAMPLE.sub("", text))
+    return RELEASE.findall(EXAMPLE.sub("", SINCE.sub("", text)))
 
 
 @pytest.mark.parametrize(
@@ -35,17 +35,12 @@ def test_examples_are_not_mentions(text, expected):
 
 
 def test_other_pages_name_no_release():
-    pages = {*DOCS.glob("reference/**/*.md"), *DOCS.glob("howto/*.md")} - {RELEASES, *UPGRADES}
+    pages = {*DOCS.glob("reference/**/*.md"), *DOCS.glob("howto/*.md")} - set(UPGRADES)
     found = {page: named for page in pages if (named := mentions(page.read_text("utf-8")))}
-    assert not found, "state these requirements in docs/reference/releases.md"
+    assert not found, "state these requirements in docs/reference/compatibility.md"
 
 
-def test_each_later_function_is_listed_under_its_release():
-    text = RELEASES.read_text("utf-8")
-    missing = [
-        (function.release, name)
-        for name, function in FUNCTIONS.items()
-        if function.release != "0001"
-        and not re.search(rf"^\| {function.release} \|.*`{name}`", text, re.MULTILINE)
-    ]
-    assert not missing, "add these to the table of functions in docs/reference/releases.md"
+def test_each_function_has_its_release():
+    text = "".join(page.read_text("utf-8") for page in DOCS.glob("reference/sql/*.md"))
+    shown = dict(re.findall(r"(?ms)^### (\w+)$.*?^\* Since: (\d+)$", text))
+    assert shown == {name: one.release for name, one in FUNCTIONS.items()}, "run make reference"

@@ -34,7 +34,10 @@ def test_links_lead_to_pages_with_githubs_anchors(tmp_path):
     assert re.findall(r'href="([^"]+)">(?:<span[^>]*>)?link<', page) == list(targets.values())
     assert re.findall(r'<section id="(.*?)"', page) == ["guide", "get_job", "limits", "limits-1"]
     assert "the source" in (tmp_path / "site/sql/job.sql.html").read_text()
-    assert 'href="docs/guide.html"' in (tmp_path / "site/index.html").read_text()
+    home = (tmp_path / "site/index.html").read_text()
+    assert 'href="docs/index-guides.html"' in home
+    assert 'href="docs/guide.html"' not in home
+    assert 'href="guide.html"' in (tmp_path / "site/docs/index-guides.html").read_text()
 
 
 def test_broken_links_and_unlisted_pages_are_reported(tmp_path):

@@ -76,6 +76,11 @@ def test_search_finds_the_page_first_or_second(page, query, found):
     assert found in search(page, query)[:2]
 
 
+@pytest.mark.parametrize("query", ["job stuck", "ran twice", "vanished"])
+def test_search_for_a_symptom_finds_the_troubleshooting_page(page, query):
+    assert search(page, query)[0].startswith("docs/howto/troubleshoot")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("query", ["lease", "locking"])
 def test_guides_rank_above_the_changelog_and_the_internals(page, query):

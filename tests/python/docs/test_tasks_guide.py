@@ -24,7 +24,7 @@ BLOCK = re.compile(r"^```(\w+)\n(?:# (\S+\.py)\n)?(.*?)^```", re.MULTILINE | re.
 
 def blocks(language, file=""):
     """Return the blocks whose first line names `file`, or those that name no file."""
-    found = BLOCK.findall(text_of("docs/howto/tasks.md") + text_of("docs/reference/tasks.md"))
+    found = BLOCK.findall(text_of("docs/howto/tasks.md"))
     return [source for *key, source in found if key == [language, file]]
 
 

@@ -20,7 +20,7 @@ HANDLERS = f"{PAGE}#Plain handlers"
 TIMEOUTS = "docs/howto/timeouts.md"
 COMMANDS = [
     command
-    for page in (PAGE, "docs/howto/processes.md", "docs/reference/worker.md")
+    for page in (PAGE, "docs/howto/processes.md", "docs/howto/autoscaling.md")
     for command in re.findall(r"pgq (worker .*)", code(page, "sh"))
 ]
 APP = """

@@ -304,7 +304,7 @@ BLOCKED = {
     "create_queue before partition": ("select create_queue('n', keep_done => '99 days')", None, 0),
     "alter_queue": ("select alter_queue('q', keep_done => '99 days')", None, 0),
     "get_job": (CALLS["get_job"], None, 0),
-    # The old bodies of these two do not read done_job_legacy; earlier-upgrades.md says so.
+    # The old bodies of these two do not read done_job_legacy; compatibility.md says so.
     "list_jobs": ("select count(*) = 10 from list_jobs('q', n => 10)", None, 0),
     "queue_stats": ("select ready > 0 from queue_stats('q')", None, 0),
 }

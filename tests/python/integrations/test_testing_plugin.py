@@ -13,7 +13,6 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql._local_server import _launcher
 from pgq_sql.testing import _servers
 from support.fixtures import CHOICE
-from support.pages import text_of
 from support.postgres.private_server import bindir_for
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
 
@@ -333,8 +332,7 @@ def test_the_guides_examples(pytester, run, server, monkeypatch):
     """Each example names its file in its first line. The plugin loads by its entry point."""
     monkeypatch.delenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD")
     monkeypatch.setenv("PGQ_DSN", f"host={pytester.path}")  # no server, so the tasks need bind
-    references = ("docs/reference/testing.md", "docs/reference/worker.md#Drains in tests")
-    text = GUIDE.read_text() + "".join(map(text_of, references))
+    text = GUIDE.read_text()
     files = {}
     for name, example in EXAMPLE.findall(text):
         files[name] = files.get(name, "") + example

@@ -39,7 +39,7 @@ Example:
 
 
 def test_reference_is_fresh(conn):
-    assert build_reference.PAGE.read_text() == build_reference.render(conn), "run make reference"
+    assert build_reference.stored() == build_reference.render(conn), "run make reference"
 
 
 def test_python_description_is_fresh(conn):

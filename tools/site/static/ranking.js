@@ -4,7 +4,7 @@
   // reference, such as a function's name, stays above a guide that only mentions the word.
   const weights = [
     [/^docs\/(howto|start)\//, 1.2],
-    [/^docs\/(?!internals\/|reference\/earlier-upgrades)|^README$/, 1],
+    [/^docs\/(?!internals\/|reference\/compatibility)|^README$/, 1],
     [/./, 0.05],
   ];
   const pageTitleBonus = 20;
