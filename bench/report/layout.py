@@ -49,7 +49,7 @@ HEADLINES = {
     replace(NO_OP_WITH_OPTIONS, label="One worker, no-op tasks with history"): "procrastinate",
     replace(TASK_ENQUEUE, label="One producer, one task per call"): "procrastinate",
     _cost("Median pick-up latency at 10 jobs/s", cost.LATENCY): "procrastinate",
-    _cost("Server CPU time at 10 jobs/s", cost.SERVER): "procrastinate",
+    _cost("Server CPU time at 10 jobs/s, without vacuum", cost.SERVER): "procrastinate",
     _cost("CPU time with producer and worker", cost.TOTAL): "procrastinate",
     _cost("WAL", cost.WAL): "procrastinate",
     replace(QUEUED_JOB, label="Disk space while queued"): "pgmq",
@@ -57,10 +57,10 @@ HEADLINES = {
 """The README's lines, each with the library that it is compared with."""
 
 CONTESTS = [
-    *(_cost(f"{cost.SERVER} at {case}", cost.SERVER, case) for case in cost.CASES),
+    *(_cost(f"{cost.SERVER} at {case}", cost.SERVER, case) for case, _ in cost.TARGETS),
     Line("enqueues on a new connection", "task-options", task_options.NEW),
     replace(TASK_ENQUEUE, label="a producer's rate"),
-    Line("total CPU time at 200 jobs/s", "steady", "Worker, 200 jobs/s: CPU time per job"),
+    Line("total CPU time at 50 jobs/s", "steady", "Worker, 50 jobs/s: CPU time per job"),
     replace(LIFE, label="single jobs in SQL"),
     Line("no-op jobs", "worker", "Worker, no-op jobs"),
     Line("an idle worker's latency", "pickup", "Worker, pick-up latency"),
