@@ -563,11 +563,12 @@ set local pgq_install.added_functions = '{
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
-"_step_failure_value(step_failure)", "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])",
-"_storage_classes(boolean)", "_storage_findings()", "_store_side_options(bigint[],jsonb)",
-"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
-"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
-"_subtree_ids(bigint[])", "_successor(bigint)",
+"_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
+"_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
+"_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
+"_stored_job(bigint,timestamp with time zone)", "_subscribers(text)",
+"_substate(bigint,timestamp with time zone)", "_substate_names()", "_subtree_ids(bigint[])",
+"_successor(bigint)",
 "_sum_of_delays(text,double precision,double precision,double precision,double precision)",
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
@@ -4850,6 +4851,7 @@ begin
     '_state(bigint)',
     '_state_names()',
     '_step_failure_value(step_failure)',
+    '_step_findings(bigint[])',
     '_steps_digest(bigint)',
     '_still_matching(jsonb,bigint[])',
     '_storage_classes(boolean)',
@@ -40339,7 +40341,7 @@ $$;
 comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
 
 -- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
--- and failing jobs.
+-- and failing jobs and steps.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -40398,7 +40400,7 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until, j.last_error is not null as has_error,
       _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
@@ -40458,11 +40460,13 @@ begin
     from (
       select array_agg(a.id order by a.id desc) as ids
       from attempted a where a.lease_until is null group by a.lane_id
-    ) l));
+    ) l))
+  union all
+  select * from _step_findings(array(select s.id from seen s where s.has_error));
 end
 $$;
 
-comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs and steps.';
 
 -- _lane_sample_size: returns how many due jobs of a lane, and how many scheduled ones, doctor and
 -- stall_metrics examine.
@@ -41004,6 +41008,56 @@ end
 $$;
 
 comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
+
+-- _step_findings: returns doctor's findings about queues whose steps keep using their own attempts.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Such a job is not `retrying`, so _retry_findings omits it. This function examines the
+--         given jobs, so that it needs no scan besides those of _job_findings.
+create or replace function _step_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_listed constant integer := 20;
+begin
+  return query
+  select 'warning', 'steps keep failing', format('queue "%s"', q.name),
+    format('%s or more jobs have a step that has failed %s or more times, such as job %s',
+      cardinality(failing.jobs), _failure_threshold(), failing.jobs[1]),
+    'Fix the cause before the steps have used their attempts. '
+      || _listing_hint(jsonb_build_object('ids', failing.jobs[:most_listed]))
+  from (
+    select _queue_of(j.lane_id) as queue_id, array_agg(j.id order by j.id) as jobs
+    from job j
+    where j.id = any (ids)
+      and exists (
+        select from step_failure f
+        where f.job_id = j.id and f.depth = 0
+          and not f.is_final and f.attempts >= _failure_threshold()
+          -- A step that has succeeded since keeps its row.
+          and not exists (
+            select from job_step s
+            where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+            offset 0)
+        offset 0)
+    group by 1
+  ) failing
+  cross join lateral (
+    select v.name from queue v
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  order by q.name;
+end
+$$;
+
+comment on function _step_findings is 'Private: returns doctor''s findings about queues whose steps keep using their own attempts.';
 
 -- _waiting_groups: returns the keys of the groups whose jobs may be waiting for a pause or a rate.
 --
@@ -43425,7 +43479,7 @@ begin
   end if;
 
   target := _find_queue(queue);
-  -- Such a job is due, and the maintenance of one of the next claims will recover it.
+  -- A late job is due, and the maintenance of one of the next claims will recover it.
   if not target.paused and _has_late_jobs(target.id) then
     max_ms := least(max_ms, 50);
   end if;
@@ -43441,7 +43495,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
-  locked the job that is due.
+  locked the job that is due. It is also at most 50 until a claim has found the jobs that a long
+  transaction has committed.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.

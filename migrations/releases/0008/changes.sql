@@ -71,6 +71,125 @@ stable
 return target.paused and _is_paused(target.id, true)
   or group_key is not null and _group_is_blocked(target.id, group_key);
 
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  with seen as materialized (
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until, j.last_error is not null as has_error,
+      _failed_runs(j.id, j.attempt, j.last_error) as failures,
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      _is_outbox_job(j.max_attempts, j.headers) and j.attempt >= _failure_threshold() as undelivered
+    from queue q
+    cross join _queue_lanes(q.id, clock) l
+    cross join lateral (
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
+    cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+    where q.current
+  ), attempted as (
+    select s.lane_id, s.id, s.failures, s.lease_until from seen s where s.failures > 0
+    union all
+    select backlog.lane_id, j.*
+    from (
+      select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
+      group by s.lane_id having count(*) = _lane_sample_size()
+    ) backlog
+    cross join lateral (
+      select r.id, _failed_runs(r.id, r.attempt, r.last_error) as failures, r.lease_until
+      from job r
+      where r.lane_id = backlog.lane_id and r.lane_id > 0
+        and r.run_at between backlog.run_at and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) j
+    where j.failures > 0
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
+    case when s.task is null
+      then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
+      else 'Start a worker that imports the module of the task, or cancel the jobs. '
+        || _listing_hint(jsonb_build_object('queue', s.name, 'task', s.task))
+    end
+  from seen s
+  where s.task is not null or s.undelivered
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(
+    select a.id from attempted a where a.failures >= _failure_threshold()
+    union all
+    -- For jobs with fewer failures, the finding needs only an example. A job that has failed can
+    -- have reached a wait since then.
+    select (
+      select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
+    from (
+      select array_agg(a.id order by a.id desc) as ids
+      from attempted a where a.lease_until is null group by a.lane_id
+    ) l))
+  union all
+  select * from _step_findings(array(select s.id from seen s where s.has_error));
+end
+$$;
+
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs and steps.';
+
 create or replace function _next_claim(
   target queue,
   out outcome text,
@@ -1024,6 +1143,7 @@ begin
     '_state(bigint)',
     '_state_names()',
     '_step_failure_value(step_failure)',
+    '_step_findings(bigint[])',
     '_steps_digest(bigint)',
     '_still_matching(jsonb,bigint[])',
     '_storage_classes(boolean)',
@@ -1440,6 +1560,50 @@ begin
 end
 $$;
 
+create or replace function _step_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_listed constant integer := 20;
+begin
+  return query
+  select 'warning', 'steps keep failing', format('queue "%s"', q.name),
+    format('%s or more jobs have a step that has failed %s or more times, such as job %s',
+      cardinality(failing.jobs), _failure_threshold(), failing.jobs[1]),
+    'Fix the cause before the steps have used their attempts. '
+      || _listing_hint(jsonb_build_object('ids', failing.jobs[:most_listed]))
+  from (
+    select _queue_of(j.lane_id) as queue_id, array_agg(j.id order by j.id) as jobs
+    from job j
+    where j.id = any (ids)
+      and exists (
+        select from step_failure f
+        where f.job_id = j.id and f.depth = 0
+          and not f.is_final and f.attempts >= _failure_threshold()
+          -- A step that has succeeded since keeps its row.
+          and not exists (
+            select from job_step s
+            where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+            offset 0)
+        offset 0)
+    group by 1
+  ) failing
+  cross join lateral (
+    select v.name from queue v
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  order by q.name;
+end
+$$;
+
+comment on function _step_findings is 'Private: returns doctor''s findings about queues whose steps keep using their own attempts.';
+
 create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
 returns boolean
 language plpgsql
@@ -1484,13 +1648,42 @@ begin
   end if;
 
   target := _find_queue(queue);
-  -- Such a job is due, and the maintenance of one of the next claims will recover it.
+  -- A late job is due, and the maintenance of one of the next claims will recover it.
   if not target.paused and _has_late_jobs(target.id) then
     max_ms := least(max_ms, 50);
   end if;
   return least((_next_claim(target)).delay_ms, max_ms)::integer;
 end
 $$;
+
+comment on function claim_delay_ms is $comment$
+Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
+
+The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+special cases:
+
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due. It is also at most 50 until a claim has found the jobs that a long
+  transaction has committed.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
+
+Arguments:
+  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
+    result is the shortest delay of the matching queues.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('reports');
+  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
+  -- 5000
+$comment$;
 
 create or replace function schema_version()
 returns text

@@ -1,5 +1,5 @@
 -- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
--- and failing jobs.
+-- and failing jobs and steps.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -58,7 +58,7 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until, j.last_error is not null as has_error,
       _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
@@ -118,6 +118,8 @@ begin
     from (
       select array_agg(a.id order by a.id desc) as ids
       from attempted a where a.lease_until is null group by a.lane_id
-    ) l));
+    ) l))
+  union all
+  select * from _step_findings(array(select s.id from seen s where s.has_error));
 end
 $$;

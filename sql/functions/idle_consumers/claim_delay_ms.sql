@@ -31,7 +31,7 @@ begin
   end if;
 
   target := _find_queue(queue);
-  -- Such a job is due, and the maintenance of one of the next claims will recover it.
+  -- A late job is due, and the maintenance of one of the next claims will recover it.
   if not target.paused and _has_late_jobs(target.id) then
     max_ms := least(max_ms, 50);
   end if;
@@ -47,7 +47,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
-  locked the job that is due.
+  locked the job that is due. It is also at most 50 until a claim has found the jobs that a long
+  transaction has committed.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.

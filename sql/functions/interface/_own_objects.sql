@@ -863,6 +863,7 @@ begin
     '_state(bigint)',
     '_state_names()',
     '_step_failure_value(step_failure)',
+    '_step_findings(bigint[])',
     '_steps_digest(bigint)',
     '_still_matching(jsonb,bigint[])',
     '_storage_classes(boolean)',

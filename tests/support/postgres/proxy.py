@@ -311,7 +311,7 @@ class Proxy:
         then: Literal["reset", "end", "blackhole"] = "reset",
         times: int = 1,
     ) -> Trap:
-        """Inject a fault into the next `times` statements that contain such a text."""
+        """Inject a fault into the next `times` statements that contain any text in `text`."""
         trap = Trap(text, executed, then, times)
         self._traps.append(trap)
         return trap

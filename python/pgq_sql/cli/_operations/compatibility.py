@@ -101,6 +101,12 @@ def retry_state(client: Client, job_id: int) -> RetryState | None:
     return _if_available(lambda: client.get_retry_state(job_id), None)
 
 
+def own_retries(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
+    """Describe by id the live jobs' retries that use no attempt."""
+    ids = [job.job_id for job in jobs if job.token and job.ended_at is None]
+    return _if_available(lambda: _views.own_retries(client, ids), {})
+
+
 def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]:
     """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
     run_times = {job.job_id: job.run_at for job in jobs}
