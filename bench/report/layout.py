@@ -46,12 +46,14 @@ def _cost(label: str, figure: str, case: str = cost.CASES[0]) -> Line:
 
 
 HEADLINES = {
-    replace(NO_OP_WITH_OPTIONS, label="One worker, no-op tasks with history"): "procrastinate",
-    replace(TASK_ENQUEUE, label="One producer, one task per call"): "procrastinate",
+    replace(
+        NO_OP_WITH_OPTIONS, label="One worker, a backlog of no-op tasks with history"
+    ): "procrastinate",
+    replace(TASK_ENQUEUE, label="One producer, one task without options per call"): "procrastinate",
     _cost("Median pick-up latency at 10 jobs/s", cost.LATENCY): "procrastinate",
     _cost("Server CPU time at 10 jobs/s, without vacuum", cost.SERVER): "procrastinate",
-    _cost("CPU time with producer and worker", cost.TOTAL): "procrastinate",
-    _cost("WAL", cost.WAL): "procrastinate",
+    _cost("The same with the producer and the worker", cost.TOTAL): "procrastinate",
+    _cost("WAL at 10 jobs/s, between checkpoints", cost.WAL): "procrastinate",
     replace(QUEUED_JOB, label="Disk space while queued"): "pgmq",
 }
 """The README's lines, each with the library that it is compared with."""

@@ -21,7 +21,7 @@ def render(root: Path) -> dict[Path, str]:
     """Return the text of each generated page."""
     results = load(root)
     rows = comparisons(results)
-    sections = {name: _section(name, rows) for name in TABLES}
+    sections = {name: _section(name, rows, results) for name in TABLES}
     sections |= {"machines": _machines(results), "load": _cpu_load(results)}
     template = Path(__file__).with_suffix(".txt").read_text()
     readme = (ROOT / "README.md").read_text()
@@ -59,7 +59,7 @@ def _published(lines: Measured) -> Measured:
     }
 
 
-def _section(name: str, rows: list[Comparison]) -> str:
+def _section(name: str, rows: list[Comparison], results: dict[str, Result]) -> str:
     """Return a plot, its table, the ranges and the command that measures them."""
     lines = TABLES[name]
     scenarios = dict.fromkeys(line.scenario for line in lines)
@@ -77,11 +77,30 @@ def _section(name: str, rows: list[Comparison]) -> str:
         for line, found in measured.items()
         if line not in published
     ]:
-        sentence = "These cases show no measurable difference; the control's largest deviation is"
-        parts.append(tables.wrap(f"{sentence} in parentheses: {'; '.join(left_out)}."))
+        parts.append(
+            tables.wrap(
+                f"Omitted for no measurable difference: {'; '.join(left_out)}. A percentage is the"
+                " largest deviation of the control, which is an identical second pgq_sql."
+            )
+        )
+    parts.append(_origins(measured, results))
     summary = "<details><summary>Ratios, ranges and command</summary>"
     parts += [summary, tables.ranges(measured), f"Command: {command}", "</details>"]
     return "\n\n".join(parts)
+
+
+def _origins(lines: Measured, results: dict[str, Result]) -> str:
+    """Name the releases and processors of a table's rows, because they differ between tables."""
+    first_rows: dict[str, str] = {}
+    for line in lines:
+        environment = results[line.scenario]["environment"]
+        if found := re.search(r"CPUs \((.*?)\) and .*(pgq_sql [\d.]*\d)", environment):
+            first_rows.setdefault(f"{found[2]} on {found[1]}", line.label)
+    sentences = (
+        f'From "{label}" on, the rows are of {origin}.' if n else f"Measured with {origin}."
+        for n, (origin, label) in enumerate(first_rows.items())
+    )
+    return tables.wrap(" ".join(sentences))
 
 
 def _cpu_load(results: dict[str, Result]) -> str:

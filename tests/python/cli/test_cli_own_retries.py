@@ -41,8 +41,8 @@ def test_the_commands_show_a_failing_step(client, database, outage):
     assert pgq_json(database, "jobs", "--state", "retrying") == []
 
 
-def test_the_overview_links_to_a_failing_step(client, outage):
-    with TestClient(create_app(client, auth=lambda _: True)) as browser:
+def test_the_overview_links_to_a_failing_step(database, outage):
+    with TestClient(create_app(database, auth=lambda _: True)) as browser:
         link = re.search(r'href="(/jobs\?ids=[^"]*)"', browser.get("/").text)[1]
         page = browser.get(html.unescape(link)).text
 
@@ -64,7 +64,7 @@ def test_lists_show_the_retries_of_the_celery_adapter(client, conn, database):
 
     assert "0/5, retry 2" in pgq(database, "jobs").out
     assert pgq_json(database, "jobs")[0]["attempt"] == 0
-    with TestClient(create_app(client, auth=lambda _: True)) as browser:
+    with TestClient(create_app(database, auth=lambda _: True)) as browser:
         assert "retry 2" in browser.get("/jobs").text
 
 
