@@ -183,13 +183,13 @@ def test_on_a_terminal(database, client, answer, code, jobs):
 
 @pytest.fixture
 def dry_runs(monkeypatch):
-    """Records how many jobs each dry run returns."""
+    """Records how many jobs each dry run returns, except the one that finds cancelled jobs."""
     sizes = []
 
     def record(method):
         def call(*args, **kwargs):
             rows = method(*args, **kwargs)
-            if kwargs.get("dry_run"):
+            if kwargs.get("dry_run") and not kwargs.get("cascade"):
                 sizes.append(len(rows))
             return rows
 
