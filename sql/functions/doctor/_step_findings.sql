@@ -22,7 +22,7 @@ begin
     format('%s or more jobs have a step that has failed %s or more times, such as job %s',
       cardinality(failing.jobs), _failure_threshold(), failing.jobs[1]),
     'Fix the cause before the steps have used their attempts. '
-      || _listing_hint(jsonb_build_object('ids', failing.jobs[:most_listed]))
+      || _listing_hint(jsonb_build_object('ids', failing.jobs[1:most_listed]))
   from (
     select _queue_of(j.lane_id) as queue_id, array_agg(j.id order by j.id) as jobs
     from job j
