@@ -137,8 +137,9 @@ select results_eq(
   $$ select outcome from held h, retry(h.job_id, h.token) outcome where payload <> '"old 2"' $$,
   $$ values ('dead'), ('retried') $$,
   'retry uses the original max_attempts');
+-- The jitter can choose a delay that has already passed.
 select is(
-  (select run_at - _now() between interval '0' and interval '2 s' from jobs
+  (select run_at between (select max(observed_at) from held) and _now() + interval '2 s' from jobs
    where payload = '"new"'), true, 'retry uses the job''s backoff settings');
 select set_config('test.ahead', '13 s', true);
 update held set token = c.token from claim('old', 'w', 3) c where c.job_id = held.job_id;
