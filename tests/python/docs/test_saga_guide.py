@@ -47,6 +47,7 @@ def test_an_order_is_never_both_refunded_and_shipped(
     client.create_queue("orders", retry_delay=timedelta(0))
     app = {
         "tasks": Tasks(client),
+        "timedelta": timedelta,
         "current_job": current_job,
         "payments": SimpleNamespace(charge=effect("charge"), refund=effect("refund")),
         "warehouse": SimpleNamespace(ship=effect("ship")),

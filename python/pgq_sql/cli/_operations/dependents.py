@@ -14,6 +14,7 @@ from .error_groups import with_stored_pattern
 EXAMINED = 100
 """The number of selected jobs whose dependents are looked up."""
 NAMED = 20
+"""The number of cancelled jobs that the note names."""
 
 
 def note_cancelled(client: Client, action: JobAction, job_filter: JobFilter) -> None:

@@ -25,7 +25,7 @@ def calls_on(job: HeldJob, conn: object) -> FunctionCall:
     return partial(database_of(context_of(job).client).call, conn)
 
 
-async def ack_on(job: HeldJob, conn: object, value: object) -> None:
+async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
     """Implement `job.ack(conn=conn, result=value)`."""
     require_may_ack([job])
     result = encode_given(job, value, job._state.convert_ack_result)
@@ -50,10 +50,12 @@ async def ack_in(
             _require_acked(job, row[2])
     else:
         for job in sorted(jobs, key=lambda job: job.key):  # rows must be locked in id order
-            if not await acked_for_rerun(job, call):
-                text = result or job._state.transaction_result
-                acking = _ack(job, call) if text is None else _ack_with(text, job, call)
-                _require_acked(job, await acking)
+            if await acked_for_rerun(job, call):
+                continue
+            if text := result or job._state.transaction_result:
+                _require_acked(job, await _ack_with_result(text, job, call))
+            else:
+                _require_acked(job, await _ack_without_result(job, call))
     for job in jobs:
         job._claim.apply(Event.SEND_ACK)
 
@@ -62,7 +64,7 @@ def _is_plain(job: HeldJob) -> bool:
     return job._state.keep_done is None and job._state.transaction_result is None
 
 
-async def _ack(job: HeldJob, call: FunctionCall) -> str:
+async def _ack_without_result(job: HeldJob, call: FunctionCall) -> str:
     function = "ack"
     arguments: dict[str, object] = {"job_id": job.job_id, "token": job.token}
     if job._state.keep_done is not None:
@@ -71,7 +73,7 @@ async def _ack(job: HeldJob, call: FunctionCall) -> str:
     return str(outcome)
 
 
-async def _ack_with(result: JsonText, job: HeldJob, call: FunctionCall) -> str:
+async def _ack_with_result(result: JsonText, job: HeldJob, call: FunctionCall) -> str:
     """Drop a result that is too large. `ack` would abort the transaction, and undo its work."""
     arguments = ids_and_tokens([job]) | {"results": [result]}
     if job._state.keep_done is None:
@@ -83,7 +85,7 @@ async def _ack_with(result: JsonText, job: HeldJob, call: FunctionCall) -> str:
     if outcome not in ("result too large", ACKED_WITHOUT_RESULT):
         return str(outcome)
     log_dropped_result(job, "too large")
-    return "acked" if outcome == ACKED_WITHOUT_RESULT else await _ack(job, call)
+    return "acked" if outcome == ACKED_WITHOUT_RESULT else await _ack_without_result(job, call)
 
 
 def require_may_ack(jobs: Iterable[HeldJob]) -> None:

@@ -128,7 +128,10 @@ class HandlerState:
     convert_result: Callable[[object], object] | None = None
     """Converts a return value of the running task to the job's result."""
     convert_ack_result: Callable[[object], object] | None = None
-    """Replaces `convert_result` for the argument of `ack`, but not for Django's `atomic_ack`."""
+    """Replaces `convert_result` for `ack(result=...)` in a Celery task.
+
+    Django's `atomic_ack` does not use it, because programs read the plain value that it stores.
+    """
     transaction_result: JsonText | None = None
     """The result with which the open `job.transaction()` will ack the job."""
     gave_result: bool = False

@@ -17,7 +17,7 @@ from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
 from ...models import Child
-from ._ack import ack_on
+from ._ack import ack_by_handler
 from ._frozen import constructor
 from ._held_job import HeldJob, WorkerContext, context_of, open_connection
 from ._progress import read_progress, send_progress
@@ -55,7 +55,7 @@ class RunningJob(HeldJob):
         is converted and checked like a return value. In a `transaction` block, pass that block's
         connection.
         """
-        run_blocking(ack_on(self, conn, result))
+        run_blocking(ack_by_handler(self, conn, result))
 
     def set_progress(self, value: object) -> bool:
         """Report any JSON value as the job's progress, without waiting for the database.
@@ -219,7 +219,7 @@ class AsyncRunningJob(HeldJob):
 
     async def ack(self, *, conn: AsyncJoinable, result: object = ...) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
-        await ack_on(self, conn, result)
+        await ack_by_handler(self, conn, result)
 
     def set_progress(self, value: object) -> bool:
         """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""
