@@ -9,6 +9,7 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client, Worker
+from pgq_sql.outbox import Forwarder
 from support.commands.cli import pgq
 
 DAY = timedelta(days=1)
@@ -52,6 +53,16 @@ def test_following_the_advice_ends_it(client, conn, database, advice, settings, 
     assert advice(announce_stop=STOP in text) == ""
     limits = conn.execute("select value from pgq_sql.queue_options").fetchall()
     assert limits == [(settings.get("max_crashes", 6),)] * bool(expected)
+
+
+def test_a_forwarder_gets_no_advice(client, caplog, advice):
+    client.create_queue("outbox")
+    assert RETRIES in advice("outbox")
+    caplog.clear()
+
+    Forwarder(client, "outbox", client).run(until_idle=True)
+
+    assert "recommended" not in caplog.text
 
 
 def test_many_queues_share_one_short_record(conn, advice):
