@@ -44,6 +44,12 @@ EQUIVALENT = {
     ),
     "_defer_group_unparks/clock/_now()": "records an extra group",
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
+    "_has_late_jobs/comparison/(j.run_at, j.id) >= (greatest(p.bucket, m.tail), 0)": (
+        "no job has the id 0"
+    ),
+    "_has_late_jobs/comparison/(j.run_at, j.id) < (m.head, m.head_id)": (
+        "_first_due_at also finds the job at the head"
+    ),
     "_claim_in_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",

@@ -177,6 +177,15 @@ def test_a_late_job_is_due_once_its_producer_has_committed(queue, end, delay):
     assert queue.delay() == FOREVER
 
 
+def test_a_running_job_is_not_a_late_job(queue):
+    producer = queue.open_producer()
+    queue.consumer.execute("select enqueue('q'); select claim('q', 'w')")
+    queue.work(4)
+    producer.execute("rollback")
+
+    assert queue.delay() > 1000
+
+
 def test_the_producer_of_another_queue_changes_nothing(queue):
     queue.consumer.execute("select create_queue('other')")
     queue.open_producer("enqueue('other')")
