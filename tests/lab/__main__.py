@@ -2,8 +2,8 @@
 
 Without a command, runs the slow tests, the previous release's tests and then every experiment. An
 experiment that passes replaces its record in tests/lab/results and updates docs/reliability.md,
-unless it was given --no-save or an option of its own. The exit status is 1 if a test fails or a
-violation is found.
+unless it was given --no-save or an option that changes its method. The exit status is 1 if a test
+fails or a violation is found.
 """
 
 import argparse
@@ -84,8 +84,9 @@ def run_experiment(options):
     if any(outcome.violations.values()):
         print("FAILED", *outcome.details, sep="\n")
         return 1
-    if should_save(options):
-        Record.of(options, outcome, started).save()
+    recorded_options = getattr(experiment, "RECORDED_OPTIONS", ())
+    if should_save(options, recorded_options):
+        Record.of(options, recorded_options, outcome, started).save()
         if outcome.plot:
             outcome.plot.savefig(page.PATH.with_name(f"{options.name}.png"), dpi=110)
         page.write()
@@ -105,11 +106,11 @@ def check_claim_paths(experiment, options, outcome):
     )
 
 
-def should_save(options):
-    """An experiment's own options change its method, which the page would then misdescribe."""
+def should_save(options, recorded_options):
+    """An experiment's other options change its method, which the page would then misdescribe."""
     defaults = vars(build_parser().parse_args([options.name]))
     changed = {name for name, value in vars(options).items() if value != defaults[name]}
-    return options.save and changed.issubset(COMMON_OPTIONS)
+    return options.save and changed <= {*COMMON_OPTIONS, *recorded_options}
 
 
 if __name__ == "__main__":

@@ -11,6 +11,24 @@ from typing import Any
 from support.postgres.servers import ROOT
 
 RESULTS = Path(__file__).parent / "results"
+WRITTEN_BY_THE_LAB = (
+    "tests/lab/results",
+    "tests/lab/killers.json",
+    "docs/reliability.md",
+    "docs/*.png",
+)
+
+
+def tested_commit():
+    """Returns HEAD, with a + if a tracked file has changed that the lab itself does not write."""
+
+    def git(*arguments):
+        done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True)
+        return done.stdout.strip()
+
+    excluded = [f":(exclude){path}" for path in WRITTEN_BY_THE_LAB]
+    changed = git("status", "--porcelain", "--untracked-files=no", "--", *excluded)
+    return (git("rev-parse", "--short", "HEAD") or "unknown") + ("+" if changed else "")
 
 
 @dataclass(frozen=True)
@@ -45,17 +63,17 @@ class Record:
     """A remark on this run, such as a difference from the current method."""
 
     @classmethod
-    def of(cls, options, outcome, started):
+    def of(cls, options, recorded_options, outcome, started):
         arguments = f"{options.name} --seed {options.seed}"
         arguments += f" --minutes {options.minutes:g}" if options.minutes is not None else ""
-        arguments += f" --pg {options.pg}" if options.pg else ""
-        describe = ["git", "describe", "--always", "--dirty=+", "--exclude", "*"]
-        commit = subprocess.run(describe, cwd=ROOT, capture_output=True, text=True).stdout
+        for name in (*recorded_options, "pg"):
+            if value := getattr(options, name):
+                arguments += f" --{name} {value}"
         return cls(
             experiment=options.name,
             release=max(ROOT.glob("migrations/releases/[0-9]*")).name,
             date=time.strftime("%Y-%m-%d", time.gmtime(started)),
-            commit=commit.strip() or "unknown",
+            commit=tested_commit(),
             seed=options.seed,
             command=f"make lab ARGS='{arguments}'",
             seconds=round(time.time() - started),

@@ -7,6 +7,7 @@ CLAIM_PATHS       the paths of harness/claim_paths.py on which its `Outcome` mus
 COUNTERS          the beginnings of the labels of figures that the record has and the page omits
 MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
+RECORDED_OPTIONS  its own options that the method describes, so that a run with them is recorded
 TRIALS            the label of the figure that counts the opportunities for a violation
 add_options(add)  adds command-line options; `add` is argparse's `add_argument`
 is_partial        returns whether the options select too few runs to reach CLAIM_PATHS

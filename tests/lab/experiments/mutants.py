@@ -4,9 +4,12 @@ Each mutant changes one place that a pattern finds in the source: a lock, a leas
 reading, the boundary of a limit, a required call or a privilege. The SQL tests, the race tests and
 the random histories then run until one fails. A mutant that survives reveals a missing test, unless
 it is listed as [equivalent](../tests/harness/mutation/equivalent.py) to the original.
+
+With `--sample`, the seed selects that number of mutants, and the others are not tested.
 """
 
 import json
+import random
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
@@ -25,16 +28,17 @@ KILLERS = ROOT / "tests" / "lab" / "killers.json"
 Mutants that a catalog check detects need no entry.
 """
 
+RECORDED_OPTIONS = ("sample",)
+
 
 def add_options(add):
     add("--only", nargs="+", default=[], metavar="NAME", help="mutants, functions or kinds")
+    add("--sample", type=int, metavar="N", help="select N mutants at random (default: all)")
 
 
 def run(options):
-    only = set(options.only)
-    selected = [m for m in mutants() if not only or only & {m.name, m.function, m.kind}]
-    if not selected:
-        raise SystemExit(f"--only {' '.join(options.only)} matches no mutant")
+    existing = list(mutants())
+    selected = select(existing, options)
     tested = [mutant for mutant in selected if mutant.name not in EQUIVALENT]
     with open_server(options.pg) as server, installed_database(server) as dsn:
         with server.admin(dbname_of(dsn)) as admin:
@@ -47,7 +51,7 @@ def run(options):
     detected = Counter(mutant.kind for mutant in killers)
     total = Counter(mutant.kind for mutant in tested)
     figures = {
-        "mutants": len(selected),
+        "mutants selected": f"{len(selected):,} of {len(existing):,}",
         "equivalent mutants": len(selected) - len(tested),
         **{f"detected: {about(k)}": f"{detected[k]} of {total[k]}" for k in KINDS if total[k]},
     }
@@ -56,6 +60,18 @@ def run(options):
         "tests that fail without a mutant": int(broken_test is not None),
     }
     return Outcome(description, figures, violations, [*survivors, broken_test or ""])
+
+
+def select(existing, options):
+    only = set(options.only)
+    named = [m for m in existing if not only or only & {m.name, m.function, m.kind}]
+    if not named:
+        raise SystemExit(f"--only {' '.join(options.only)} matches no mutant")
+    if options.sample is None:
+        return named
+    if not 1 <= options.sample <= len(named):
+        raise SystemExit(f"--sample is {options.sample}, but must be from 1 to {len(named)}")
+    return random.Random(options.seed).sample(named, options.sample)
 
 
 def find_killers(runner, tested, *, save):

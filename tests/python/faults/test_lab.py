@@ -1,6 +1,8 @@
 """The lab's command line, records and generated page."""
 
 import re
+import subprocess
+from argparse import Namespace
 from collections import Counter
 
 import pytest
@@ -9,7 +11,7 @@ from harness import claim_paths
 from harness.load.pickup_patterns import Series
 from lab import page, promises, records
 from lab.__main__ import main, runnable_experiments
-from lab.experiments import EXPERIMENTS, crashes, pickup, soak
+from lab.experiments import EXPERIMENTS, crashes, mutants, pickup, soak
 from support.guards import assert_lists
 
 
@@ -40,6 +42,41 @@ def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, 
 
     written = {path.name for path in tmp_path.iterdir()}
     assert written == ({"crashes.json", "page.md"} if saved else set())
+
+
+def test_the_seed_selects_a_sample_of_the_mutants():
+    def sample(seed, size=5):
+        return mutants.select(range(100), Namespace(only=[], sample=size, seed=seed))
+
+    assert len(set(sample(1))) == 5
+    assert sample(1) == sample(1) != sample(2)
+    with pytest.raises(SystemExit, match="from 1 to 100"):
+        sample(1, size=0)
+
+
+def test_the_record_of_a_sample_names_its_size(monkeypatch, tmp_path):
+    monkeypatch.setattr(mutants, "run", lambda _: records.Outcome("a server", {}, {}))
+    monkeypatch.setattr(records, "RESULTS", tmp_path)
+    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+
+    assert main(["mutants", "--seed", "7", "--sample", "5"]) == 0
+    assert records.Record.load("mutants").command == "make lab ARGS='mutants --seed 7 --sample 5'"
+
+
+def test_the_labs_own_output_is_no_uncommitted_change(monkeypatch, tmp_path):
+    record, source = tmp_path / "tests/lab/results/soak.json", tmp_path / "source.sql"
+    record.parent.mkdir(parents=True)
+    record.touch()
+    source.touch()
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    for command in ["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "Start"]:
+        subprocess.run([*git, *command], cwd=tmp_path, check=True)
+    monkeypatch.setattr(records, "ROOT", tmp_path)
+
+    record.write_text("{}")
+    assert re.fullmatch("[0-9a-f]+", records.tested_commit())
+    source.write_text("select")
+    assert records.tested_commit().endswith("+")
 
 
 def test_an_unreached_claim_path_fails_an_experiment(monkeypatch, capsys):
