@@ -10,6 +10,7 @@ security definer
 set search_path from current
 as $$
 declare
+  limited_seconds numeric;
   polled record;
   target queue;
 begin
@@ -31,9 +32,11 @@ begin
   end if;
 
   target := _find_queue(queue);
-  -- A late job is due, and the maintenance of one of the next claims will recover it.
+  -- A late job is due, and the maintenance of one of the next claims will recover it. At a
+  -- limit, that claim could not start it.
   if not target.paused and _has_late_jobs(target.id) then
-    max_ms := least(max_ms, 50);
+    limited_seconds := extract(epoch from _limited_until(target)) - extract(epoch from _now());
+    max_ms := least(max_ms, greatest(50, ceil(1000 * limited_seconds)))::integer;
   end if;
   return least((_next_claim(target)).delay_ms, max_ms)::integer;
 end
@@ -47,8 +50,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
-  locked the job that is due. It is also at most 50 until a claim has found the jobs that a long
-  transaction has committed.
+  locked the job that is due. This includes a job that a long transaction has committed, and that
+  no claim has found yet.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.

@@ -177,6 +177,17 @@ def test_a_late_job_is_due_once_its_producer_has_committed(queue, end, delay):
     assert queue.delay() == FOREVER
 
 
+@pytest.mark.parametrize("limit", ["max_running => 1", "rate_limit => 1, rate_interval => '1 h'"])
+def test_a_late_job_is_not_due_at_a_limit(queue, limit):
+    producer = queue.open_producer()
+    queue.work(4)
+    queue.consumer.execute(f"select alter_queue('q', {limit}); select enqueue('q', '1')")
+    assert queue.claim(1) == [1]
+    producer.execute("commit")
+
+    assert 3_600_000 <= queue.delay() < FOREVER
+
+
 def test_a_running_job_is_not_a_late_job(queue):
     producer = queue.open_producer()
     queue.consumer.execute("select enqueue('q'); select claim('q', 'w')")
