@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,7 @@ from pgq_sql.cli import main
 from pgq_sql.cli._commands.demo import _server, _work
 from pgq_sql.cli._commands.demo._work import LineCounts, count_lines, standard_library
 from support.install.install_methods import pgq
+from support.postgres.servers import wait_until
 
 
 @pytest.fixture
@@ -100,6 +102,25 @@ def test_keep_prints_working_commands(demo):
     finally:
         subprocess.run(out.partition("To stop the server: ")[2], shell=True, check=True, timeout=30)
     assert not Path(conninfo_to_dict(dsn)["host"]).exists()
+
+
+@pytest.mark.full
+def test_a_kept_server_outlasts_a_killed_demo(demo):
+    command = [sys.executable, "-m", "pgq_sql", "demo", "--web", "--keep", "--port=0", "--json"]
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder).chmod(0o755)  # under root, the server runs as another user
+        env = os.environ | {"TMPDIR": folder}
+        with subprocess.Popen(command, env=env, stdout=subprocess.PIPE) as process:
+            assert process.stdout.readline()
+            (pid_file,) = Path(folder).rglob("postmaster.pid")
+            process.kill()
+        watchdog = ["pgrep", "-f", f"pgq-watchdog.*{folder}"]
+        wait_until(lambda: subprocess.call(watchdog), 60, message="the end of the watchdog")
+
+        assert pid_file.exists()
+
+        os.kill(int(pid_file.read_text().split()[0]), signal.SIGINT)
+        wait_until(lambda: not pid_file.exists(), 60, message="the end of the server")
 
 
 def test_removes_the_server_it_started(demo, monkeypatch):

@@ -4,7 +4,7 @@ import os
 import shlex
 import shutil
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -39,10 +39,8 @@ def demo_server(dsn: str, data: Path | None, keep: bool) -> Iterator[DemoServer]
         return
     with _without_postgres_variables(), ExitStack() as cleanup:
         cluster = cleanup.enter_context(Cluster(data=data))
-        yield _started(cluster.uri, [cluster])
-        if keep:
-            cluster.detach()
-            cleanup.pop_all()
+        with _kept([cluster], cleanup) if keep else nullcontext():
+            yield _started(cluster.uri, [cluster])
 
 
 @contextmanager
@@ -50,11 +48,17 @@ def demo_cluster(keep: bool) -> Iterator[DemoServer]:
     """Start a router and its shards, which `keep` leaves running if the demo succeeds."""
     with _without_postgres_variables(), ExitStack() as cleanup:
         cluster = start_cluster(cleanup, SHARDS, fsync=False)
-        yield _started(cluster.dsn, cluster.servers)
-        if keep:
-            for server in cluster.servers:
-                server.detach()
-            cleanup.pop_all()
+        with _kept(cluster.servers, cleanup) if keep else nullcontext():
+            yield _started(cluster.dsn, cluster.servers)
+
+
+@contextmanager
+def _kept(servers: list[Cluster], cleanup: ExitStack) -> Iterator[None]:
+    """Stop the servers only if the block raises. They also outlast a closed terminal."""
+    for server in servers:
+        server.detach()
+    yield
+    cleanup.pop_all()
 
 
 def install_schema(server: DemoServer) -> bool:
