@@ -10,7 +10,7 @@ import logging
 import os
 import sys
 from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -43,7 +43,7 @@ def pytest_fixture_setup(fixturedef: pytest.FixtureDef[Any]) -> Generator[None, 
         fixturedef.argname == "django_db_setup"
         # A project's own fixture may not use the server that the settings name at this point.
         and fixturedef.func.__module__.startswith("pytest_django.")
-        and "PYTEST_XDIST_WORKER" in os.environ
+        and _runs_in_parallel()
         and "pgq_sql.django" in sys.modules
     ):
         from pgq_sql.django._test_databases import room_for_migrations
@@ -97,7 +97,9 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
 
     name = _servers.new_name("template")
     with _servers.database(pgq_server, name) as uri:
-        with install_slot(pgq_server), _keeping_logs():
+        # A slot takes a connection, which a role with a connection limit may not have to spare.
+        slot = install_slot(pgq_server) if _runs_in_parallel() else nullcontext()
+        with slot, _keeping_logs():
             pgq_migrate(uri)
         yield name
 
@@ -185,3 +187,7 @@ def _pytest_postgresql_dsn(request: pytest.FixtureRequest) -> str:
         password=found.password or None,
         dbname=getattr(found, "maintenance_dbname", None) or "postgres",
     )
+
+
+def _runs_in_parallel() -> bool:
+    return "PYTEST_XDIST_WORKER" in os.environ
