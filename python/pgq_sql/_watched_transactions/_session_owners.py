@@ -23,7 +23,7 @@ _found_idle_by: WeakKeyDictionary[Any, ref[Any]] = WeakKeyDictionary()
 _has_joined: WeakSet[Any] = WeakSet()
 """The sessions that have started while a Connection of theirs was in a transaction."""
 _busy_loops: WeakSet[asyncio.AbstractEventLoop] = WeakSet()
-"""The event loops that have been seen with several tasks."""
+"""The event loops that have been seen with several tasks while sessions had listeners."""
 
 
 def observe_sessions() -> None:
@@ -34,11 +34,11 @@ def observe_sessions() -> None:
     )
     # A new listener fails the transaction of any thread or task that is running the application's
     # own listener of that event. Missing a warning does less harm.
-    if is_supported and _runs_alone():
+    if is_supported and _disturbs_no_listener():
         _listen()
 
 
-def _runs_alone() -> bool:
+def _disturbs_no_listener() -> bool:
     if threading.active_count() > 1:
         return False
     try:
@@ -46,10 +46,25 @@ def _runs_alone() -> bool:
     except RuntimeError:
         return True
     # Listing the tasks of a busy loop takes too long to repeat for each enqueue.
-    if loop in _busy_loops or len(asyncio.all_tasks()) > 1:
+    if loop in _busy_loops:
+        return False
+    # Unlike a thread, a task can be suspended during an event only within a listener.
+    if len(asyncio.all_tasks()) > 1 and _may_have_listeners(sys.modules["sqlalchemy.orm"].Session):
         _busy_loops.add(loop)
         return False
     return True
+
+
+def _may_have_listeners(session_class: type[Any]) -> bool:
+    """Return False if neither the class nor a subclass has a listener for `_listen`'s events."""
+    try:
+        # Only an instance lists the listeners, and a subclass's constructor may need arguments.
+        events = object.__new__(session_class).dispatch
+        if events.after_transaction_create or events.after_begin:
+            return True
+    except (AttributeError, TypeError):  # SQLAlchemy has changed, or the class is abstract
+        return True
+    return any(map(_may_have_listeners, session_class.__subclasses__()))
 
 
 def owner_of(connection: Any) -> Any:

@@ -335,19 +335,37 @@ def test_a_client_adds_no_listener_beside_other_threads(database, monkeypatch):
             assert client.schema_version()
 
 
-@pytest.mark.parametrize("other_tasks", [0, 1])
-def test_a_client_adds_no_listener_beside_other_tasks(database, monkeypatch, other_tasks):
-    added = []
-    monkeypatch.setattr("threading.active_count", lambda: 1)
-    monkeypatch.setattr(_session_owners, "_listen", lambda: added.append(True))
+@pytest.mark.parametrize("name", ["after_begin", "after_transaction_create"])
+def test_a_client_does_not_fail_a_task_that_waits_in_a_listener(database, name):
+    # In this process, the package has already added its listeners.
+    program = f"""
+import asyncio
+from pgq_sql import Client
+from sqlalchemy import event
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import sessionmaker
+from sqlalchemy.util import await_only
 
-    async def main():
-        others = asyncio.gather(*(asyncio.sleep(0) for _ in range(other_tasks)))
-        Client(database).close()
-        await others
+maker, entered, created = sessionmaker(), asyncio.Event(), asyncio.Event()
 
-    asyncio.run(main())
-    assert bool(added) == (not other_tasks)
+@event.listens_for(maker, {name!r})
+def wait(*_):
+    entered.set()
+    await_only(created.wait())
+
+async def main():
+    engine = create_async_engine({url(database, "psycopg")!r})
+    async with AsyncSession(engine, sync_session_class=maker) as session:
+        request = asyncio.create_task(session.connection())
+        await entered.wait()
+        Client({database!r}).close()
+        created.set()
+        await request
+
+asyncio.run(main())
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=120)
+    assert done.returncode == 0, done.stderr
 
 
 def test_an_enqueue_adds_no_listener(client, engine):
