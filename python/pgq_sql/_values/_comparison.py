@@ -95,20 +95,20 @@ class Comparison:
         return None
 
     def _of_models(self, sent: BaseModel, arrived: BaseModel) -> str | None:
-        declared = type(sent).model_fields
+        declared = type(sent).__pydantic_fields__
         for name, field in declared.items():
             left, right = sent.__dict__.get(name, _MISSING), arrived.__dict__.get(name, _MISSING)
             if left is not right and (found := self.difference(left, right)):
                 return f".{name}{': an excluded field is not stored' if field.exclude else found}"
-        if sent.model_extra or arrived.model_extra:
-            extras = sent.model_extra or {}, arrived.model_extra or {}
+        if sent.__pydantic_extra__ or arrived.__pydantic_extra__:
+            extras = sent.__pydantic_extra__ or {}, arrived.__pydantic_extra__ or {}
             if found := self.difference(*extras):
                 return found
         for name, one in _private_attributes(sent).items():
             if self.difference(one, _private_attributes(arrived).get(name, _MISSING)):
                 return f".{name}: a private attribute is not stored"
         if _dumps_its_fields(sent):
-            for name in arrived.model_fields_set - sent.model_fields_set:
+            for name in arrived.__pydantic_fields_set__ - sent.__pydantic_fields_set__:
                 if name in declared and can_omit(sent, name):
                     return f".{name}: the field is not set, but would arrive as set"
         return None

@@ -40,7 +40,7 @@ def _classes(value: object) -> Counter[type]:
 def _dumped_parts(value: object) -> Iterator[object]:
     yield value
     if isinstance(value, BaseModel):
-        declared = type(value).model_fields.items()
+        declared = type(value).__pydantic_fields__.items()
         value = [getattr(value, name, None) for name, one in declared if not one.exclude]
     elif is_dataclass(value):
         value = [getattr(value, one.name) for one in fields(value) if one.init]

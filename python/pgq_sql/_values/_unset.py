@@ -37,12 +37,12 @@ class Omit(Enum):
 def record(value: object, data: object, omit: Omit) -> None:
     """Change `data`, the JSON value for `value`, so that it shows the fields that are not set."""
     for model, stored, in_set in _models(value, data):
-        kind, given = type(model), model.model_fields_set
+        kind, given = type(model), model.__pydantic_fields_set__
         can_list = (
             omit is not Omit.DEFAULTS_AND_LIST and not in_set and _ignores_unknown_keys(model)
         )
         listed = []
-        for name, field in kind.model_fields.items():
+        for name, field in kind.__pydantic_fields__.items():
             if name in given or (key := field.serialization_alias or name) not in stored:
                 continue
             wanted = omit is Omit.DEFAULTS or (omit is Omit.NONES and stored[key] is None)
@@ -59,7 +59,7 @@ def restore(value: object, data: object) -> None:
     for model, stored, in_set in _models(value, data):
         names = stored.get(KEY)
         if isinstance(names, list) and not in_set and _ignores_unknown_keys(model):
-            model.model_fields_set.difference_update(map(str, names))
+            model.__pydantic_fields_set__.difference_update(map(str, names))
 
 
 def holds_model(value: object, data: object) -> bool:
@@ -69,7 +69,7 @@ def holds_model(value: object, data: object) -> bool:
 
 def can_omit(model: BaseModel, name: str) -> bool:
     """Return whether validation gives the field its current value if the key is missing."""
-    field, value = type(model).model_fields[name], model.__dict__.get(name)
+    field, value = type(model).__pydantic_fields__[name], model.__dict__.get(name)
     if get_origin(field.annotation) is Literal:
         return False  # it may select the class in a union
     if field.default_factory is not None:
@@ -97,9 +97,9 @@ def _models(
             yield value, data, in_set
             pairs = [
                 (value.__dict__.get(name), data.get(field.serialization_alias or name))
-                for name, field in type(value).model_fields.items()
+                for name, field in type(value).__pydantic_fields__.items()
             ]
-            pairs += [(one, data.get(key)) for key, one in (value.model_extra or {}).items()]
+            pairs += [(one, data.get(key)) for key, one in (value.__pydantic_extra__ or {}).items()]
     elif isinstance(data, list):
         in_set = in_set or isinstance(value, set | frozenset)
         if isinstance(value, list | tuple | deque | set | frozenset):
