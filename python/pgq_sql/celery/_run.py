@@ -48,8 +48,8 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     def keep_result(value: object) -> None:
         nonlocal encoded
         outcomes[job.job_id] = value, "SUCCESS"
-        if value is None and job._claim.may_be_acked:
-            return  # the worker would warn of a dropped result
+        if value is None:
+            job._state.gave_result = True  # after an ack, the encoded None is no dropped result
         # This precedes the hooks, which may change the value.
         if not ignores_result:
             encoded = _encode_result(task, job, saved, value)

@@ -7,6 +7,7 @@ from contextlib import suppress
 
 import pytest
 from psycopg.conninfo import make_conninfo
+from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client
 from pgq_sql.celery import App
@@ -45,6 +46,24 @@ def test_the_middleware_holds_the_pool_and_the_job(pooled, client, database, run
     assert done.result == "OK" * 1000
     assert repr(failed.result) == "KeyError('FAIL')"
     assert [client.get_job(job_id).attempt for job_id in (1, 2)] == [1, 1]
+
+
+def test_a_pool_whose_connection_takes_no_timeout(client, database):
+    class Pool(ConnectionPool):
+        def connection(self):
+            return super().connection()
+
+    with Pool(database, min_size=1, open=True) as pool:
+        tasks = Tasks(Client(pool))
+
+        @App(tasks).task(bind=True, queue="q")
+        def fetch(self):
+            return self.request.retries or self.retry(countdown=0)
+
+        handle = fetch.delay()
+        tasks.worker().run(until_idle=True)
+
+        assert handle.result == 1
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import time
 from asyncio import Condition
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from inspect import signature
 from typing import Any, Literal, Protocol
 from weakref import WeakKeyDictionary
 
@@ -275,14 +276,21 @@ class PoolConnections:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))
 
-    def connection(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
-        return self._borrow() if self._in_child is None else self._in_child.connection()
+    def connection(
+        self, timeout: float | None = None
+    ) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
+        """`timeout` replaces that of the pool, unless a wrapper of the pool lacks the argument."""
+        if self._in_child is not None:
+            return self._in_child.connection()
+        if timeout is not None and "timeout" in signature(self._pool.connection).parameters:
+            return self._borrow(timeout=timeout)
+        return self._borrow()
 
     @asynccontextmanager
-    async def _borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
+    async def _borrow(self, **options: float) -> AsyncIterator[AsyncConnection[Any]]:
         async_check_loop_for(self._pool)
         while True:
-            async with self._pool.connection() as conn:
+            async with self._pool.connection(**options) as conn:
                 if self._sessions.can_serve(conn):
                     _fork.connections.add(conn)
                     try:

@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
+from inspect import signature
 from threading import Condition
 from typing import Any, Literal, Protocol
 from weakref import WeakKeyDictionary
@@ -272,14 +273,19 @@ class PoolConnections:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))
 
-    def connection(self) -> AbstractContextManager[Connection[Any]]:
-        return self._borrow() if self._in_child is None else self._in_child.connection()
+    def connection(self, timeout: float | None = None) -> AbstractContextManager[Connection[Any]]:
+        """`timeout` replaces that of the pool, unless a wrapper of the pool lacks the argument."""
+        if self._in_child is not None:
+            return self._in_child.connection()
+        if timeout is not None and "timeout" in signature(self._pool.connection).parameters:
+            return self._borrow(timeout=timeout)
+        return self._borrow()
 
     @contextmanager
-    def _borrow(self) -> Iterator[Connection[Any]]:
+    def _borrow(self, **options: float) -> Iterator[Connection[Any]]:
         check_loop_for(self._pool)
         while True:
-            with self._pool.connection() as conn:
+            with self._pool.connection(**options) as conn:
                 if self._sessions.can_serve(conn):
                     _fork.connections.add(conn)
                     try:

@@ -221,9 +221,16 @@ class Database:
         self._require_open()
         return self.source.connection()
 
-    def borrow_briefly(self) -> AbstractContextManager[Connection[Any]]:
-        """Like `borrow`, for one statement of a handler, which waits until a connection is free."""
+    def borrow_briefly(
+        self, pool_timeout: float | None = None
+    ) -> AbstractContextManager[Connection[Any]]:
+        """Like `borrow`, for one statement of a handler, which waits until a connection is free.
+
+        `pool_timeout` limits the wait for a caller's pool, which the handlers may have used up.
+        """
         self._require_open()
+        if isinstance(self.source, PoolConnections):
+            return self.source.connection(pool_timeout)
         source: Source = getattr(self.source, "for_brief_calls", None) or self.source
         return source.connection()
 

@@ -131,8 +131,7 @@ def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) 
             if job._state.steps is not None:
                 run_blocking(job._state.steps.finish(job, error, consumer._for_job(job)))
         del error  # its traceback refers to this frame
-        if jobs[0]._state.after_handler is not None:
-            run_blocking(run_after_handler(jobs[0]))
+        run_after_handler(jobs[0])
     if jobs[0]._state.known_children is not None and is_success(result):
         run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
@@ -155,14 +154,14 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
                 await job._state.steps.finish(job, error, consumer._for_job(job))
         del error
         if jobs[0]._state.after_handler is not None and may_await:
-            await run_after_handler(jobs[0])
+            await asyncio.to_thread(run_after_handler, jobs[0])
     if jobs[0]._state.known_children is not None and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()
     return result
 
 
-async def run_after_handler(job: HeldJob) -> None:
+def run_after_handler(job: HeldJob) -> None:
     """Call the job's `after_handler` once, if it has one."""
     function, job._state.after_handler = job._state.after_handler, None
     if function is not None:
-        await function(job)
+        function()

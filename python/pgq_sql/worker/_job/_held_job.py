@@ -6,7 +6,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
@@ -135,7 +135,7 @@ class HandlerState:
     transaction_result: JsonText | None = None
     """The result with which the open `job.transaction()` will ack the job."""
     gave_result: bool = False
-    """Whether the handler has passed a result to its own ack."""
+    """Whether the handler has passed its result to its own ack, or has none to pass."""
     progress: JsonText | None = None
     """The value of the last call of `set_progress`."""
     hidden_progress_key: str | None = None
@@ -150,8 +150,8 @@ class HandlerState:
     """The longest backoff of the steps that have failed in this run and have attempts left."""
     step_calls: tuple[tuple[str, dict[str, object]], ...] = ()
     """The calls that have recorded failures or retries, which a test repeats after its rollback."""
-    after_handler: Callable[[HeldJob], Coroutine[Any, Any, None]] | None = None
-    """Runs once the middleware has returned its connections and locks, before the settlement."""
+    after_handler: Callable[[], object] | None = None
+    """A blocking function that runs after the middleware has returned, before the settlement."""
     known_children: int | None = None
     """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)

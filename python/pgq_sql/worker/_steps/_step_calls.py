@@ -10,6 +10,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from contextvars import ContextVar
+from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 import psycopg
@@ -63,8 +64,8 @@ enclosing_step: ContextVar[Enclosing | None] = ContextVar("pgq_sql.step", defaul
 class StepCalls:
     """The calls of one job through one client. JSON is passed and returned as text."""
 
-    def __init__(self, job: HeldJob, state: StepState) -> None:
-        self._job = job
+    def __init__(self, job: HeldJob, state: StepState, pool_timeout: float | None = None) -> None:
+        self._job, self._pool_timeout = job, pool_timeout
         self._context = context = context_of(job)
         self.blocking = isinstance(context.client, Client)
         if context.client not in state.databases:
@@ -139,7 +140,7 @@ class StepCalls:
         """Like `retrying`, but raise the database's error instead of repeating `attempt`."""
         try:
             return await attempt(False)
-        except _Repeatable as failure:
+        except Repeatable as failure:
             raise failure.error from None
 
     @asynccontextmanager
@@ -153,8 +154,9 @@ class StepCalls:
             yield conn, ApplicationCode(call, conn)
 
     async def _run_alone(self, text: bytes, values: dict[str, object]) -> list[Row]:
+        borrow = partial(self._database.borrow_briefly, self._pool_timeout)
         try:
-            async with self._borrow(self._database.borrow_briefly) as (own, _):
+            async with self._borrow(borrow) as (own, _):
                 with translated():
                     cursor = await resolved(self._database.run(own, text, values))
                     return list(await resolved(cursor.fetchall()))
@@ -192,18 +194,20 @@ def _is_pool_closed(error: Exception) -> bool:
     return pools is not None and isinstance(error, pools.PoolClosed)
 
 
-class _Repeatable(Exception):
+class Repeatable(Exception):
+    """A call has failed for a reason that may pass."""
+
     def __init__(self, error: Exception) -> None:
         self.error = error
 
 
-class Locked(_Repeatable):
+class Locked(Repeatable):
     """A call has changed nothing, because another transaction has locked the job."""
 
     reason = "waits for a transaction that has locked the job, such as one that adds its children"
 
 
-class _NoConnection(_Repeatable):
+class _NoConnection(Repeatable):
     """All connections are in use, or the server accepts no further one."""
 
     reason = (
@@ -211,5 +215,5 @@ class _NoConnection(_Repeatable):
     )
 
 
-class _Disconnected(_Repeatable):
+class _Disconnected(Repeatable):
     """A call failed with its connection, and may have been committed."""
