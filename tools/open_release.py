@@ -29,6 +29,7 @@ WITH_PACKAGE_VERSION = {
     "pyproject.toml": '\nversion = "{}"',
     "python/pgq_sql/_schema/_versions.py": 'PACKAGE = "{}"',
     "docs/howto/install.md": "pgq_sql-{}-",
+    "docs/howto/production.md": "pgq_sql-{}-",
 }
 
 LOCKS = """do $$
