@@ -1,7 +1,7 @@
--- Installs release 0007 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0008 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0007 or a later release.
+-- setting. It does nothing if the schema is already at 0008 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -23,6 +23,7 @@ declare
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
   has_objects boolean;
+  has_queue boolean;
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -54,6 +55,11 @@ begin
   end;
 
   select pg_get_userbyid(nspowner) into owner from pg_namespace where nspname = target;
+  has_queue := exists (
+    select from pg_namespace n
+    where n.nspname = target and n.oid in (
+      select typnamespace from pg_type where typname = 'claimed_job'
+      union all select pronamespace from pg_proc where proname = '_finish_release'));
   if owner is null then
     begin
       execute format('create schema %I', target);
@@ -69,7 +75,18 @@ begin
     raise exception 'schema % belongs to %, not to %',
       quote_ident(target), quote_ident(owner), quote_ident(current_user)
       using errcode = 'insufficient_privilege',
-        hint = format('Connect as %I or use SET ROLE, or install into another schema.', owner);
+        -- No role can connect as pg_database_owner, which owns public by default.
+        hint = format(case
+          when owner <> 'pg_database_owner' then
+            'Connect as %1$I or use SET ROLE, or install into another schema.'
+          when has_queue then
+            'Connect as %2$I with PGOPTIONS=''-c role=%1$I''. In an Alembic revision, instead '
+            'execute "set role %1$I" before the call and "reset role" after it.'
+          else 'Install into another schema. Or connect as %2$I, and first run: '
+            'alter schema %3$I owner to %2$I;' end,
+          owner,
+          (select pg_get_userbyid(datdba) from pg_database where datname = current_database()),
+          target);
   end if;
 
   -- The functions run as their owner and resolve names in this schema. A role that can create
@@ -102,8 +119,9 @@ begin
   perform set_config('pgq_install.search_path', current_setting('search_path'), true);
   perform set_config('search_path', format('%I, pg_temp', target), true);
 
-  -- Every install method records the release in Alembic's version table.
-  if to_regclass(format('%I.alembic_version', target)) is not null then
+  -- Every install method records the release in Alembic's version table. Without a queue, that
+  -- table is an application's and may be unreadable; state.sql rejects it.
+  if has_queue and to_regclass(format('%I.alembic_version', target)) is not null then
     execute format('select string_agg(version_num, '', '' order by version_num)
       from %I.alembic_version', target) into release;
   end if;
@@ -129,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -158,8 +176,8 @@ begin
         using errcode = 'JQ006',
           detail = 'it has a table alembic_version, but no queue',
           hint = format('Choose another schema name. Or set version_table="app_version" in your '
-            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
-            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
+            'env.py, and run: alter table if exists %1$I.alembic_version rename to app_version; '
+            'alter index if exists %1$I.alembic_version_pkc rename to app_version_pkc;', target);
     end if;
     return;
   end if;
@@ -350,7 +368,7 @@ set local pgq_install.added_functions = '{
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_other_privileges(oid)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_other_privileges(oid)",
 "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
 "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
@@ -543,11 +561,12 @@ set local pgq_install.added_functions = '{
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
-"_step_failure_value(step_failure)", "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])",
-"_storage_classes(boolean)", "_storage_findings()", "_store_side_options(bigint[],jsonb)",
-"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
-"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
-"_subtree_ids(bigint[])", "_successor(bigint)",
+"_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
+"_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
+"_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
+"_stored_job(bigint,timestamp with time zone)", "_subscribers(text)",
+"_substate(bigint,timestamp with time zone)", "_substate_names()", "_subtree_ids(bigint[])",
+"_successor(bigint)",
 "_sum_of_delays(text,double precision,double precision,double precision,double precision)",
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
@@ -583,14 +602,15 @@ set local pgq_install.added_functions = '{
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
-"_wake_groups(queue,text)", "_wake_job(bigint)",
-"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
-"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
-"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
-"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
-"_watermark(bigint)", "_within_lock_share(text,integer,integer)", "_without_causes(text)",
-"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
-"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_waits_without_deadline(bigint,timestamp with time zone)", "_wake_groups(queue,text)",
+"_wake_job(bigint)", "_wake_postponed_jobs(bigint,text,timestamp with time zone)",
+"_wal_timeline()", "_warn_of_capped_delay(queue,interval,interval)",
+"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
+"_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
+"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
+"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_keys(jsonb,text[])",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_written_by_this_xact(xid)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
@@ -864,7 +884,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0007';
+set local pgq_install.target = '0008';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -3615,14 +3635,11 @@ begin
       return;
     end if;
   end loop;
-  if exists (
-    select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
-  then
-    perform pg_notify(_channel(queue_id), case
-      when is_blocked then 'blocked'
-      when can_start and not is_blocked then ''
-      else 'later' end);
-  end if;
+  perform pg_notify(_channel(queue_id), case
+    when is_blocked then 'blocked'
+    when can_start and not is_blocked then ''
+    else 'later' end)
+  from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify;
 end
 $$;
 
@@ -11826,7 +11843,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0007';
+  return '0008';
 end
 $$;
 
@@ -16182,7 +16199,9 @@ security definer
 set search_path from current
 as $$
 declare
+  limited_seconds numeric;
   polled record;
+  target queue;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
@@ -16201,7 +16220,14 @@ begin
     return max_ms;
   end if;
 
-  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
+  target := _find_queue(queue);
+  -- A late job is due, and the maintenance of one of the next claims will recover it. At a
+  -- limit, that claim could not start it.
+  if not target.paused and _has_late_jobs(target.id) then
+    limited_seconds := extract(epoch from _limited_until(target)) - extract(epoch from _now());
+    max_ms := least(max_ms, greatest(50, ceil(1000 * limited_seconds)))::integer;
+  end if;
+  return least((_next_claim(target)).delay_ms, max_ms)::integer;
 end
 $$;
 
@@ -16325,50 +16351,48 @@ security definer
 set search_path from current
 as $$
 declare
+  unknown_options jsonb := options;
   outcomes text[];
-  with_next_claim boolean := false;
-  expects_commits boolean := false;
-  defers_maintenance boolean := false;
   target queue;
   commit_check_at timestamptz;
   next_claim record;
 begin
-  -- 1. Read the options. Any key that remains is rejected in stage 3.
-  if options -> 'next_claim' is not null then
-    with_next_claim := _boolean_option(options, 'next_claim');
-    options := options - 'next_claim';
-  end if;
-  if options -> 'expect_commits' is not null then
-    expects_commits := _boolean_option(options, 'expect_commits');
-    options := options - 'expect_commits';
-  end if;
-  if options -> 'defer_maintenance' is not null then
-    defers_maintenance := _boolean_option(options, 'defer_maintenance');
-    options := options - 'defer_maintenance';
+  -- 1. Check the options. Unknown ones are rejected in stage 3.
+  if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
+    -- These are the options of a worker, which need no further check.
+    unknown_options := '{}';
+  elsif jsonb_typeof(options) = 'object' then
+    perform _boolean_option(options, 'next_claim'), _boolean_option(options, 'expect_commits'),
+      _boolean_option(options, 'defer_maintenance');
+    unknown_options := options - '{next_claim,expect_commits,defer_maintenance}'::text[];
   end if;
 
   -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
-  outcomes := _settle_before_claim(
-    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
-  ordinal := 0::bigint;
-  foreach outcome in array coalesce(outcomes, '{}') loop
-    ordinal := ordinal + 1;
-    job_id := job_ids[ordinal];
-    return next;
-  end loop;
+  if job_ids is not null
+    or num_nonnulls(tokens, actions, results, errors, delays, resent, error_details, keep_dones) > 0
+  then
+    outcomes := _settle_before_claim(
+      job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
+    ordinal := 0::bigint;
+    foreach outcome in array coalesce(outcomes, '{}') loop
+      ordinal := ordinal + 1;
+      job_id := job_ids[ordinal];
+      return next;
+    end loop;
+  end if;
 
   -- A call that only settles has no list of queues to check.
-  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and options = '{}' then
+  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}' then
     return;
   end if;
 
   -- 3. Claim.
-  if defers_maintenance then
+  if options -> 'defer_maintenance' = 'true' then
     perform _set_deferred_maintenance(true);
   end if;
   -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
-    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}'
     -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
     -- call with max_bytes.
     and (n > 0 or max_bytes is null)
@@ -16377,23 +16401,24 @@ begin
     select 'claimed', 1::bigint, c.*
     from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
   else
-    perform _check_queue_list(queues, limits, by_group), _check_options(options);
+    perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
-  if defers_maintenance then
+  if options -> 'defer_maintenance' = 'true' then
     perform _set_deferred_maintenance(false);
   end if;
 
   -- 4. Report when to claim again, once for each named queue.
-  if with_next_claim then
+  if options -> 'next_claim' = 'true' then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
       target := _find_queue(queue);
       -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
-      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+      commit_check_at := case
+        when options -> 'expect_commits' = 'true' and not target.paused and _awaits_commit(target)
         then _now() + _commit_check_interval() end;
       next_claim := _next_claim(target);
       outcome := next_claim.outcome;
@@ -18974,7 +18999,7 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until, j.last_error is not null as has_error,
       _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers <question mark> 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
@@ -19034,7 +19059,9 @@ begin
     from (
       select array_agg(a.id order by a.id desc) as ids
       from attempted a where a.lease_until is null group by a.lane_id
-    ) l));
+    ) l))
+  union all
+  select * from _step_findings(array(select s.id from seen s where s.has_error));
 end
 $$;
 
@@ -26135,49 +26162,54 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  stopped_early boolean := _maintenance_is_unfinished(target.id);
   clock constant timestamptz := _now();
-  deferred boolean := false;
+  deferred boolean;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
   -- claim in a tight loop.
-  if stopped_early then
+  if _maintenance_is_unfinished(target.id) then
     perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
+  end if;
+
+  if target.paused then
+    run_at := next_run_at(target.name);
   else
-    if target.paused then
-      run_at := next_run_at(target.name);
-    else
-      run_at := (select * from _first_due_at(target, clock));
-      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
-      deferred := exists (
-        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
-    end if;
+    -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+    select first_due, exists (
+      select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+    into run_at, deferred
+    from _first_due_at(target, clock) first_due;
+  end if;
+  outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+
+  -- An empty queue has no delay.
+  if run_at is not null or deferred then
     due := least(run_at, case when deferred then _now() end);
-    if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+    if coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if _claim_made_progress(target.id) then
-      perform _clear_progress(target.id);
-      stopped_early := delay_ms <= 0;
+    if run_at <= _now() then
+      outcome := 'blocked';
+      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
     end if;
   end if;
 
-  if stopped_early then
-    outcome := 'again';
-    run_at := null;
-    delay_ms := 1;
-  elsif run_at <= _now() then
-    outcome := 'blocked';
-    run_at := case when delay_ms > 0 and due < 'infinity' then due end;
-  else
-    outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
-  end if;
-  -- A job can be due although the claim was empty, for example while another transaction locks it.
-  -- Another claim at once would be empty too.
-  if delay_ms <= 0 then
+  if _claim_made_progress(target.id) then
+    perform _clear_progress(target.id);
+    if delay_ms <= 0 then
+      outcome := 'again';
+      run_at := null;
+      delay_ms := 1;
+    end if;
+  elsif delay_ms <= 0 then
+    -- A job can be due although the claim was empty, for example while another transaction locks
+    -- it. Another claim at once would be empty too.
     delay_ms := 50;
   end if;
 end
@@ -30861,16 +30893,20 @@ volatile
 set search_path from current
 as $$
 begin
-  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+  -- For one job, ack is much cheaper than a batch. It would reject a result that is too large.
+  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]]
+    and num_nonnulls(actions, errors, delays, resent, error_details, keep_dones) = 0
+    and (results is null
+      or results = array[results[1]] and _oversized_results(job_ids, results) = '{}')
+  then
+    return array[ack(job_ids[1], tokens[1], results[1])];
+  elsif num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
       perform _set_keep_done(job_ids, tokens, keep_dones, actions);
     end if;
     return _settle_mixed(job_ids, tokens, actions, results, errors, delays, resent, error_details);
-  end if;
-  -- Plain acks need no checks of the other arrays, and ack is cheaper than ack_many for one job.
-  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
-    return array[ack(job_ids[1], tokens[1])];
   elsif num_nonnulls(job_ids, tokens) > 0 then
+    -- Plain acks need no checks of the other arrays.
     return array(select a.outcome from ack_many(job_ids, tokens) a);
   end if;
   return array[]::text[];
@@ -31745,7 +31781,12 @@ returns setof timestamptz
 language sql
 stable
 as $$
-  select least(_next_due(target), (
+  select least((
+    select s.due_at from schedule s
+    where s.queue = target.name and s.due_at < 'infinity'
+    order by s.due_at
+    limit 1
+  ), (
     select min(first_job.run_at)
     from lane l
     left join _watermark(l.id) m on m.head <= clock
@@ -31765,9 +31806,7 @@ as $$
     ) first_job
     where l.id between _first_lane(target.id) and _last_lane(target.id)
       and case when first_job.run_at < clock + interval '50 years' then true
-        else not exists (
-          select from _open_waits(first_job.id) w
-          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
+        else not _waits_without_deadline(first_job.id, first_job.run_at) end
   ))
 $$;
 
@@ -31825,7 +31864,7 @@ create or replace function _is_held_back(target queue, group_key text)
 returns boolean
 language sql
 stable
-return _is_paused(target.id, target.paused)
+return target.paused and _is_paused(target.id, true)
   or group_key is not null and _group_is_blocked(target.id, group_key);
 
 create or replace function _is_own_function(signature text)
@@ -32316,6 +32355,7 @@ begin
     '_has_group_limits(bigint)',
     '_has_initial_state(jsonb)',
     '_has_jobs()',
+    '_has_late_jobs(bigint)',
     '_has_other_privileges(oid)',
     '_has_outlasted_children(bigint)',
     '_has_parked_jobs(bigint,text)',
@@ -32808,6 +32848,7 @@ begin
     '_state(bigint)',
     '_state_names()',
     '_step_failure_value(step_failure)',
+    '_step_findings(bigint[])',
     '_steps_digest(bigint)',
     '_still_matching(jsonb,bigint[])',
     '_storage_classes(boolean)',
@@ -32916,6 +32957,7 @@ begin
     '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
     '_waiting_groups(bigint,timestamp with time zone)',
     '_waiting_parent_findings()',
+    '_waits_without_deadline(bigint,timestamp with time zone)',
     '_wake(bigint)',
     '_wake_groups(queue,text)',
     '_wake_job(bigint)',
@@ -33773,6 +33815,89 @@ begin
       using errcode = 'JQ006';
   end if;
   return 'saved';
+end
+$$;
+
+create or replace function _has_late_jobs(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    select
+    from passed_producer p
+    cross join _watermark(p.lane_id) m
+    where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
+      -- Beside an open producer, each call would scan all jobs that have finished since its start.
+      and case when _bucket_is_free(p.lane_id, p.bucket) then exists (
+        select from job j
+        where j.lane_id = p.lane_id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (greatest(p.bucket, m.tail), 0)
+          and (j.run_at, j.id) < (m.head, m.head_id)
+          and j.lease_until is null
+        offset 0) end);
+end
+$$;
+
+create or replace function _step_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_listed constant integer := 20;
+begin
+  return query
+  select 'warning', 'steps keep failing', format('queue "%s"', q.name),
+    format('%s or more jobs have a step that has failed %s or more times, such as job %s',
+      cardinality(failing.jobs), _failure_threshold(), failing.jobs[1]),
+    'Fix the cause before the steps have used their attempts. '
+      || _listing_hint(jsonb_build_object('ids', failing.jobs[1:most_listed]))
+  from (
+    select _queue_of(j.lane_id) as queue_id, array_agg(j.id order by j.id) as jobs
+    from job j
+    where j.id = any (ids)
+      and exists (
+        select from step_failure f
+        where f.job_id = j.id and f.depth = 0
+          and not f.is_final and f.attempts >= _failure_threshold()
+          -- A step that has succeeded since keeps its row.
+          and not exists (
+            select from job_step s
+            where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+            offset 0)
+        offset 0)
+    group by 1
+  ) failing
+  cross join lateral (
+    select v.name from queue v
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  order by q.name;
+end
+$$;
+
+create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _open_waits(job_id) w
+    where w.deadline is null and _is_due_by_wait(run_at, w.created_at, null));
 end
 $$;
 
@@ -35540,12 +35665,7 @@ comment on view queue_options is
 
 comment on column queue_options.queue is 'Queue name.';
 
-comment on column queue_options.name is
-  'Name of the option. max_run_time is the longest duration of an attempt. '
-  'max_backlog is the number of ready jobs above which doctor reports the '
-  'queue. group_order is fifo (the default: claims prefer the oldest job) or round_robin (claims '
-  'visit the groups of a priority in turn). group_rate_limit (1 to 1000000) is the number of '
-  'attempts of one group that may start in any group_rate_interval (default 1 s).';
+comment on column queue_options.name is 'Name of the option. create_queue describes each one.';
 
 comment on column queue_options.value is 'Value of the option.';
 
@@ -37000,7 +37120,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0007
+  -- 0008
 $comment$;
 
 comment on function shard_number is $comment$
@@ -37576,7 +37696,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
-  locked the job that is due.
+  locked the job that is due. This includes a job that a long transaction has committed, and that
+  no claim has found yet.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.
@@ -37927,7 +38048,7 @@ comment on function _job_bytes is 'Private: returns the size of a live job''s JS
 
 comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
 
-comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs and steps.';
 
 comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
 
@@ -40204,13 +40325,19 @@ comment on column stopping_lease.job_id is 'Id of the job, which may have ended 
 
 comment on column stopping_lease.token is 'The token of the lease.';
 
+comment on function _has_late_jobs is 'Private: returns whether a producer that has ended has left a job below a head of a queue.';
+
+comment on function _step_findings is 'Private: returns doctor''s findings about queues whose steps keep using their own attempts.';
+
+comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0007');
+insert into alembic_version (version_num) values ('0008');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -40222,7 +40349,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0007' then
+elsif replace(installed, 'base', '0000') < '0008' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
