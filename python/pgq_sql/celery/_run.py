@@ -49,7 +49,8 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         nonlocal encoded
         outcomes[job.job_id] = value, "SUCCESS"
         if value is None:
-            job._state.gave_result = True  # after an ack, the encoded None is no dropped result
+            # Do not warn of a dropped result if the task returns None after its ack.
+            job._state.gave_result = True
         # This precedes the hooks, which may change the value.
         if not ignores_result:
             encoded = _encode_result(task, job, saved, value)

@@ -177,7 +177,7 @@ class Codec:
         missing = self._required - {*self._positional[: len(args)], *kwargs}
         for key in sorted(missing):
             model = self._annotation(key)
-            if is_model(model) and model.model_fields.keys() & unexpected:
+            if is_model(model) and model.__pydantic_fields__.keys() & unexpected:
                 return f"Pass the model instead of its fields: {key}={model.__name__}(...)."
         hints = [*map(misplaced_option, unexpected), *(for_type(type(one)) for one in args)]
         if missing and (first := self._named[0]) in ("ctx", "context"):

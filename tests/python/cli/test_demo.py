@@ -112,12 +112,12 @@ def test_a_kept_server_outlasts_a_killed_demo(demo):
         env = os.environ | {"TMPDIR": folder}
         with subprocess.Popen(command, env=env, stdout=subprocess.PIPE) as process:
             assert process.stdout.readline()
-            (pid_file,) = Path(folder).rglob("postmaster.pid")
             process.kill()
         watchdog = ["pgrep", "-f", f"pgq-watchdog.*{folder}"]
         wait_until(lambda: subprocess.call(watchdog), 60, message="the end of the watchdog")
 
-        assert pid_file.exists()
+        pid_file = next(Path(folder).rglob("postmaster.pid"), None)
+        assert pid_file, "the server has stopped"
 
         os.kill(int(pid_file.read_text().split()[0]), signal.SIGINT)
         wait_until(lambda: not pid_file.exists(), 60, message="the end of the server")

@@ -3,13 +3,16 @@
 import asyncio
 import importlib
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import timedelta
 
 import pytest
 from psycopg.conninfo import make_conninfo
 from psycopg_pool import ConnectionPool
 
-from pgq_sql import AsyncClient, Client
+from pgq_sql import AsyncClient, Client, Snooze
 from pgq_sql.celery import App
 from pgq_sql.tasks import Tasks
 
@@ -46,6 +49,49 @@ def test_the_middleware_holds_the_pool_and_the_job(pooled, client, database, run
     assert done.result == "OK" * 1000
     assert repr(failed.result) == "KeyError('FAIL')"
     assert [client.get_job(job_id).attempt for job_id in (1, 2)] == [1, 1]
+
+
+def test_a_blocked_save_needs_no_thread_of_the_default_executor(pooled, client, database):
+    @pooled.app.task(bind=True, queue="q")
+    def fetch(self):
+        if self.request.retries:
+            return retried.set()
+        pooled.borrowed.get().enter_context(pooled.pool.connection())
+        waits.append(executor.submit(retried.wait, 60))
+        return self.retry(countdown=0)
+
+    async def main():
+        asyncio.get_running_loop().set_default_executor(executor)
+        async with AsyncClient(database) as own:
+            with pooled.tasks.bind(pooled.tasks.get_client(), own):
+                await pooled.tasks.async_worker(concurrency=1).run(until_idle=True)
+
+    executor, retried, waits = ThreadPoolExecutor(1), threading.Event(), []
+    fetch.delay()
+    asyncio.run(main())
+
+    assert [wait.result() for wait in waits] == [True]
+
+
+def test_a_release_before_a_blocked_save_is_logged(client, conn, caplog):
+    def releasing(handler):
+        def call(job):
+            with conn.transaction(), suppress(Snooze):
+                client.release(job.job_id, job.token, delay=timedelta(days=1), conn=conn)
+                handler(job)
+
+        return call
+
+    tasks = Tasks(client, middleware=[releasing])
+
+    @App(tasks).task(bind=True, queue="q", record_retry_errors=True)
+    def fetch(self):
+        self.retry(exc=OSError())
+
+    fetch.delay()
+    tasks.worker().run(until_idle=True)
+
+    assert "the retry state was not saved" in caplog.text
 
 
 def test_a_pool_whose_connection_takes_no_timeout(client, database):

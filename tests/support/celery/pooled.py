@@ -32,6 +32,7 @@ def transaction_per_job(handler):
 
 
 tasks = Tasks(Client(pool), middleware=[transaction_per_job])
+app = App(tasks)
 
 
 def run(self, ending):
@@ -44,4 +45,4 @@ def run(self, ending):
     return ending * 1000
 
 
-work = App(tasks).task(bind=True, queue="q")(run)
+work = app.task(bind=True, queue="q")(run)

@@ -8,6 +8,8 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from functools import partial
 from typing import Any
 
@@ -154,10 +156,18 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
                 await job._state.steps.finish(job, error, consumer._for_job(job))
         del error
         if jobs[0]._state.after_handler is not None and may_await:
-            await asyncio.to_thread(run_after_handler, jobs[0])
+            await _in_new_thread(partial(run_after_handler, jobs[0]))
     if jobs[0]._state.known_children is not None and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()
     return result
+
+
+async def _in_new_thread(function: Callable[[], None]) -> None:
+    """Avoid the loop's default executor, whose threads the application may all be using."""
+    executor = ThreadPoolExecutor(1, "pgq-after-handler")
+    future = executor.submit(copy_context().run, function)
+    executor.shutdown(wait=False)
+    await asyncio.wrap_future(future)
 
 
 def run_after_handler(job: HeldJob) -> None:
