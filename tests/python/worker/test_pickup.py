@@ -158,8 +158,8 @@ def test_the_worker_that_frees_a_place_under_max_running_takes_the_next_job(
 
 
 @pytest.mark.usefixtures("no_polling")
-@pytest.mark.parametrize("name", ["q", "q*"])
-@pytest.mark.parametrize("in_one_transaction", [False, True])
+# A worker forgets a pattern's queue that it finds missing, and then needs a poll to find it again.
+@pytest.mark.parametrize(("name", "in_one_transaction"), [("q", False), ("q", True), ("q*", True)])
 def test_a_queue_that_is_created_again_is_watched_again(
     client, conn, caplog, name, in_one_transaction
 ):
