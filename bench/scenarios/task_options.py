@@ -110,6 +110,7 @@ SCENARIOS = [
         [
             Row(WARM, "task options", "procrastinate"),
             Row(NEW, "task options, new", "procrastinate, new", 3),
+            Row("bare task on a warm connection", "bare", "procrastinate"),
             Row("bare task on a new connection", "bare, new", "procrastinate, new", 1.6),
         ],
         unit="µs/job",
