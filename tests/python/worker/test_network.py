@@ -197,7 +197,7 @@ def test_random_faults(client, conn, proxy, kind, seed):
     work = Work(transaction=True)
     statements = (
         "settle_and_claim(",
-        SETTLE,
+        *SETTLE,
         "heartbeat_many",
         "COMMIT",
         "BEGIN",
