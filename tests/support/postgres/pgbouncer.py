@@ -14,7 +14,6 @@ from pathlib import Path
 from urllib.parse import quote
 
 import psycopg
-import pytest
 
 from support.fixtures import CHOICE
 from support.postgres.servers import Choice, Server, wait_until
@@ -173,10 +172,10 @@ class PooledChoice(Choice):
         return PooledServer(**values, bouncer=bouncer)
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_configure(config):
-    choice = config.stash[CHOICE]
-    config.stash[CHOICE] = PooledChoice(choice.dsn, choice.bindir)
+def pytest_sessionstart(session):
+    """Replace the choice that the hook `pytest_configure` of conftest.py has made."""
+    choice = session.config.stash[CHOICE]
+    session.config.stash[CHOICE] = PooledChoice(choice.dsn, choice.bindir)
 
 
 # These tests depend on session state, which transaction pooling does not preserve.
