@@ -39,6 +39,11 @@ CALLS: dict[str, LiteralString] = {
 PAUSE = 0.02
 """Seconds between two calls of a session."""
 
+PLAIN_FILES = {
+    file.stem.removeprefix("upgrade_from_"): file
+    for file in sorted(ROOT.glob("sql/plain/upgrade_from_*.sql"))
+}
+
 WORKER = """
 import logging, sys, time
 import pgq_sql
@@ -130,6 +135,15 @@ def run_plain_sql(server: Server, start: str, end: str) -> None:
         conn.execute(script)
 
 
+def run_plain_files(server: Server, start: str) -> None:
+    """Run the files of `sql/plain` from a release on, each in its own transaction."""
+    with server.connect() as conn:
+        for release, file in PLAIN_FILES.items():
+            if release >= start:
+                with conn.transaction():
+                    conn.execute(file.read_bytes())
+
+
 @contextmanager
 def filled_database(server: Server, release: str, jobs: int, history: int) -> Generator[Connection]:
     """Create a database at a release whose jobs have the ids 1 to `history + jobs`."""
@@ -184,6 +198,8 @@ def measure(server: Server, packages: dict[str, Path], options: argparse.Namespa
             start = time.monotonic()
             if options.plain:
                 run_plain_sql(server, first, last)
+            elif options.files:
+                run_plain_files(server, first)
             elif options.alembic:
                 run_alembic(server, "downgrade" if options.downgrade else "upgrade", last)
             else:
@@ -244,6 +260,7 @@ def main() -> int:
     tool = parser.add_mutually_exclusive_group()
     tool.add_argument("--alembic", action="store_true", help="use Alembic instead of pgq migrate")
     tool.add_argument("--plain", action="store_true", help="use the script for migration tools")
+    tool.add_argument("--files", action="store_true", help="use the files of sql/plain")
     parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
     parser.add_argument("--runs", type=int, default=3, help="migrations, each in a new database")
@@ -254,6 +271,8 @@ def main() -> int:
         parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")
     if options.downgrade and options.release == "0001":
         parser.error("a downgrade to 0001 requires stopped producers and workers")
+    if options.files and (options.downgrade or options.release not in PLAIN_FILES):
+        parser.error(f"sql/plain has only the upgrades from {', '.join(PLAIN_FILES)}")
     passed = True
     with ExitStack() as stack:
         packages = {"current": ROOT / "python"}
