@@ -97,7 +97,7 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
 
     name = _servers.new_name("template")
     with _servers.database(pgq_server, name) as uri:
-        # A slot takes a connection, which a role with a connection limit may not have to spare.
+        # A slot takes a connection, and a single process does not need one.
         slot = install_slot(pgq_server) if _runs_in_parallel() else nullcontext()
         with slot, _keeping_logs():
             pgq_migrate(uri)

@@ -22,6 +22,10 @@ _LOCK_TABLE_SIZE = """
 select current_setting('max_locks_per_transaction')::bigint
   * current_setting('max_connections')::bigint"""
 
+# The limit does not apply to a superuser.
+_HAS_CONNECTION_LIMIT = """
+select rolconnlimit >= 0 and not rolsuper from pg_roles where rolname = session_user"""
+
 # A pooler in transaction mode would keep a session-level lock after its client has gone.
 _TRY_SLOT = "select pg_try_advisory_xact_lock(hashtext('pgq_sql.testing'), %s)"
 
@@ -36,13 +40,21 @@ def count_slots(conn: psycopg.Connection[Any]) -> int:
 def install_slot(dsn: str) -> Iterator[None]:
     """Wait until the server has room for another installation, and reserve it for the block.
 
-    An advisory lock applies to one database, so all processes must name the same one.
+    An advisory lock applies to one database, so all processes must name the same one. A role with
+    a connection limit neither waits nor reserves room.
     """
     conn = psycopg.connect(dsn, application_name="pgq_sql.testing", prepare_threshold=None)
     # Closing releases the lock. A commit would fail if the server had ended the idle session.
     with closing(conn):
-        conn.execute("set local idle_in_transaction_session_timeout = 0")
-        slots = range(count_slots(conn))
-        while not any(conn.execute(_TRY_SLOT, [slot]).fetchone() == (True,) for slot in slots):
-            time.sleep(_POLL_SECONDS)
+        if conn.execute(_HAS_CONNECTION_LIMIT).fetchone() == (True,):
+            conn.close()  # the migrations may need all of the role's connections
+        else:
+            _wait_for_slot(conn)
         yield
+
+
+def _wait_for_slot(conn: psycopg.Connection[Any]) -> None:
+    conn.execute("set local idle_in_transaction_session_timeout = 0")
+    slots = range(count_slots(conn))
+    while not any(conn.execute(_TRY_SLOT, [slot]).fetchone() == (True,) for slot in slots):
+        time.sleep(_POLL_SECONDS)

@@ -32,6 +32,8 @@ with psycopg.connect(dsn, autocommit=True) as conn, tempfile.TemporaryDirectory(
     try:
         Path(folder, "test_queue.py").write_text(TEST)
         option = f"--pgq-dsn={make_conninfo(dsn, user=role, password='test')}"
-        subprocess.run([sys.executable, "-m", "pytest", "-q", option], cwd=folder, check=True)
+        for processes in ("-n0", "-n1"):
+            command = [sys.executable, "-m", "pytest", "-q", option, processes]
+            subprocess.run(command, cwd=folder, check=True)
     finally:
         conn.execute(f"drop role {role}")
