@@ -212,7 +212,8 @@ def test_parallel_runs_on_kept_databases(shop):
     name = conninfo_to_dict(shop.dsn)["dbname"]
     try:
         for _ in range(2):
-            done = shop.manage("test", "shop.tests", "--parallel=2", "--keepdb")
+            # `shop.manage` passes on the start method "forkserver", which Django 5 cannot use.
+            done = shop.python("manage.py", "test", "shop.tests", "--parallel=2", "--keepdb")
             assert "Ran 12 tests" in done.stderr
     finally:
         with psycopg.connect(shop.dsn, autocommit=True) as conn:
