@@ -127,7 +127,7 @@ def run_alembic(server: Server, direction: str, release: str) -> None:
     subprocess.run(command, check=True, cwd=ROOT, env=os.environ | {"PGQ_DSN": server.dsn})
 
 
-def run_plain_sql(server: Server, start: str, end: str) -> None:
+def run_script(server: Server, start: str, end: str) -> None:
     """Run the script for migration tools through a driver, in a transaction."""
     command = [sys.executable, "-m", "pgq_sql", "sql", "--no-transaction"]
     script = subprocess.check_output([*command, "--from", start, "--to", end])
@@ -196,8 +196,8 @@ def measure(server: Server, packages: dict[str, Path], options: argparse.Namespa
             load.calls.clear()  # Exclude the sessions' first calls from the baseline.
             time.sleep(seconds)
             start = time.monotonic()
-            if options.plain:
-                run_plain_sql(server, first, last)
+            if options.script:
+                run_script(server, first, last)
             elif options.files:
                 run_plain_files(server, first)
             elif options.alembic:
@@ -259,7 +259,7 @@ def main() -> int:
     parser.add_argument("--downgrade", action="store_true", help="migrate to the older release")
     tool = parser.add_mutually_exclusive_group()
     tool.add_argument("--alembic", action="store_true", help="use Alembic instead of pgq migrate")
-    tool.add_argument("--plain", action="store_true", help="use the script for migration tools")
+    tool.add_argument("--script", action="store_true", help="use the output of pgq sql")
     tool.add_argument("--files", action="store_true", help="use the files of sql/plain")
     parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
