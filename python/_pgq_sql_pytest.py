@@ -97,7 +97,7 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
 
     name = _servers.new_name("template")
     with _servers.database(pgq_server, name) as uri:
-        # A slot takes a connection, and a single process does not need one.
+        # A single process needs no slot, and so saves the connection that would hold it.
         slot = install_slot(pgq_server) if _runs_in_parallel() else nullcontext()
         with slot, _keeping_logs():
             pgq_migrate(uri)
