@@ -13,6 +13,7 @@ COMMITS = {
     "0005": "d6b1e830",
     "0006": "777f113e",
     "0007": "00b99c3a",
+    "0008": "a9157903",
 }
 """The commit of the package that introduced each frozen schema release."""
 
