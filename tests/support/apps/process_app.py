@@ -141,3 +141,17 @@ class LogsWhenCollected(dict):
 
 def log_between_calls(job):
     return LogsWhenCollected()
+
+
+class SlowToLoad:
+    """A handler that a child cannot load while the file `blocker` exists."""
+
+    def __init__(self, blocker):
+        self.blocker = blocker
+
+    def __setstate__(self, state):
+        while state["blocker"].exists():
+            time.sleep(0.02)
+
+    def __call__(self, job):
+        pass

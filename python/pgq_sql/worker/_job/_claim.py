@@ -104,7 +104,16 @@ _OUTCOMES = {ACKED: "acked", RELEASED: "released"}
 class Claim:
     """A worker's hold on one job. Any thread may call `apply`. Times are on the monotonic clock."""
 
-    __slots__ = ("event", "is_final", "length", "no_renewal_before", "starts_at", "state", "until")
+    __slots__ = (
+        "event",
+        "is_final",
+        "length",
+        "lost_in",
+        "no_renewal_before",
+        "starts_at",
+        "state",
+        "until",
+    )
 
     starts_at: float
     length: float
@@ -120,6 +129,8 @@ class Claim:
         """Set after a renewal that was rejected, or that found the job locked."""
         self.is_final = False
         """Whether the lease cannot be extended, because `max_run_time` ends with it."""
+        self.lost_in: State | None = None
+        """The state in which the worker found that the lease was lost, and logged that."""
 
     def apply(self, event: Event) -> bool:
         """Make the event's transition, and return whether there is one."""

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from .._runtime._log import log_job
-from ._held_job import is_last_attempt
+from ._held_job import HeldJob, is_last_attempt
 from ._settlements import NOT_COMMITTED, Settlement
 from ._traceback import from_handler
 
@@ -39,7 +39,9 @@ def log_outcome(settlement: Settlement, outcome: str, response: str | None = Non
             # The claim or sweep that ends the attempt will not tell any worker about this job.
             log_job(logging.ERROR, job, "will be dead-lettered when its lease expires: %s", reason)
     elif outcome == "lost":
-        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
+        # The expiry has its own record, and a release discards no outcome of the handler.
+        if settlement.verb != "release" or job._claim.lost_in is None:
+            log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
     elif outcome == "dead":
         _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
     elif outcome == "retried":
@@ -53,6 +55,32 @@ def log_outcome(settlement: Settlement, outcome: str, response: str | None = Non
         )
     elif outcome == "acked" and settlement.error not in (None, NOT_COMMITTED):
         _log_failure(logging.ERROR, "handler failed after the ack: %s", settlement, reason)
+
+
+def log_lost_lease(job: HeldJob, is_running: bool) -> None:
+    """Log a lease that has expired, or whose renewal the database has rejected."""
+    if is_running:
+        log_job(logging.WARNING, job, "lease lost while the handler was running")
+    else:
+        log_job(logging.WARNING, job, "lease lost before the job was settled")
+
+
+def log_unfinished(job: HeldJob) -> None:
+    """Log a job for whose handler a stopping worker no longer waits."""
+    message = "the worker stops before the handler has finished"
+    if job._claim.is_acked:
+        message += "; the job is acked, so the work after the ack is not retried"
+    elif job._claim.may_be_acked:
+        message += "; if its ack has committed, the work after the ack is not retried"
+    log_job(logging.WARNING, job, message)
+
+
+def log_unsettled(settlement: Settlement) -> None:
+    """Log a settlement that has no response when the worker stops."""
+    # A timeout or a child's crash has no other record before the response.
+    reason = (settlement.error or "").partition("\n")[0]
+    call = f"{settlement.verb} ({reason})" if reason else settlement.verb
+    log_job(logging.WARNING, settlement.job, "not settled, because %s got no response", call)
 
 
 def _expected_outcome(settlement: Settlement) -> str:

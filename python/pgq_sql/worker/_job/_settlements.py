@@ -13,7 +13,7 @@ from typing import Literal, TypeAlias
 from ..._db._json import NULL, dumps
 from ..._db._statements import JsonText
 from ...models import Unreadable
-from ._claim import END, HELD, Event
+from ._claim import END, HELD, SETTLING, Event
 from ._consumers import AnyConsumer, BatchConsumer
 from ._error_text import Description, describe, describe_reason, type_name
 from ._held_job import HeldJob, is_last_attempt, is_suspended
@@ -83,8 +83,15 @@ class Settlement:
 
     @property
     def resent(self) -> bool:
-        """Whether an earlier call may have settled the job, and its handler cannot have."""
-        return self.in_doubt and not self.job._claim.may_be_acked
+        """Whether a stale lease means that an earlier call has applied this settlement."""
+        claim = self.job._claim
+        if not self.in_doubt or claim.may_be_acked:
+            return False
+        if claim.lost_in is None:
+            return True
+        # Only a call before the expiry can have succeeded. The database cannot tell a release from
+        # an expiry, and would confirm every release.
+        return claim.lost_in is SETTLING and self.verb != "release"
 
 
 def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:

@@ -68,6 +68,9 @@ class RunnerEvents(Protocol):
     def slot_added(self) -> None:
         """Report that the runner's `slots` has increased."""
 
+    def removing_slot(self) -> None:
+        """Report that `slots` is about to decrease, until a child process has been replaced."""
+
     def start_next(self) -> HandlerCall | None:
         """Return the next waiting call, if any. The runner must call its handler at once."""
 

@@ -55,6 +55,9 @@ class Timings:
     """The wait of `run(until_idle=True)` for a sweep that is due."""
     restart_pause: float = 1.0
     """The minimum time between the starts of child processes that die while idle."""
+    slow_start: float = 30.0
+    """The start-up time of a child process after which the worker warns, and the time without any
+    child after which it is not ready."""
 
 
 TIMINGS = Timings()
