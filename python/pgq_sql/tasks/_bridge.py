@@ -17,7 +17,15 @@ from .._db import _fork
 from ..client._internal import running_loop
 from ..errors import InvalidState
 from ..worker import Lost, Snooze
-from ..worker._internal import _django, adopt, in_thread, log_failure, new_thread, run_until_done
+from ..worker._internal import (
+    _django,
+    adopt,
+    continuing_here,
+    in_thread,
+    log_failure,
+    new_thread,
+    run_until_done,
+)
 
 LOST_CHECK_INTERVAL = 0.05
 
@@ -81,7 +89,8 @@ def run_in_loop(
     async def run() -> None:
         try:
             activate_locale()
-            outcome.result = await _django.call_async(lambda: awaitable)
+            with continuing_here(is_task=True):
+                outcome.result = await _django.call_async(lambda: awaitable)
         except BaseException as error:  # SystemExit would stop the loop
             ours = lost and isinstance(error, asyncio.CancelledError)
             outcome.error = Snooze(timedelta(0)) if ours else error
@@ -144,7 +153,8 @@ async def run_in_thread(function: Callable[[], object]) -> object:
     def run() -> None:
         try:
             activate_locale()
-            outcome.result = function()
+            with continuing_here(is_task=False):
+                outcome.result = function()
         except BaseException as error:  # an asyncio future rejects StopIteration
             outcome.error = error
         finally:

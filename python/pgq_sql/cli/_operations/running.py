@@ -20,6 +20,7 @@ from ...health import serve_health
 from ...worker import AsyncWorker, Report, Worker
 from ...worker._internal import (
     client_of,
+    dump_stack_on_crash,
     event_loop,
     exit_deadline,
     limit_exit,
@@ -81,6 +82,7 @@ class ExitLimit:
 
 def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit) -> Result:
     """Run the worker until it stops, close its client, and return its counts."""
+    dump_stack_on_crash()
     client = client_of(worker)
     conninfo = database_of(client).conninfo
     with (

@@ -18,6 +18,7 @@ from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
 from ._jobs import RunningJob, batch_of, waits_of
+from ._location import note_task, note_thread
 from ._outcome_log import log_failures
 from ._settlements import (
     Settlement,
@@ -121,6 +122,7 @@ def _handler_call(
 
 
 def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    note_thread(jobs[0])
     error = None
     try:
         result = consumer.handler(work)
@@ -140,6 +142,7 @@ def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) 
 
 
 async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    note_task(jobs[0])
     error = None
     try:
         result = consumer.handler(work)

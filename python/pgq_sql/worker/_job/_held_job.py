@@ -161,6 +161,8 @@ class HandlerState:
     restarted_attempts: bool = False
     timed_out: bool = False
     """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
+    runs_in: tuple[int, Callable[[], Any] | None] | None = None
+    """The id of the handler's thread, and a weak reference to its asyncio task if it has one."""
     ended: bool = False
     """Whether the handler has ended, although tasks or threads that it started may still run."""
     steps: RunSteps | None = None

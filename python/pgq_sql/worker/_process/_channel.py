@@ -65,6 +65,15 @@ class Channel:
         return True
 
 
+def unnamed_file() -> IO[bytes]:
+    """Return an empty file that exists until each process has closed it."""
+    try:
+        # This needs no writable directory, which a container may lack.
+        return os.fdopen(os.memfd_create("pgq"), "r+b")
+    except (AttributeError, OSError):
+        return tempfile.TemporaryFile()
+
+
 class SharedFlag:
     """A boolean in shared memory. Setting it wakes no process, and it outlasts a crash."""
 
@@ -74,11 +83,7 @@ class SharedFlag:
     @staticmethod
     def new_file() -> IO[bytes]:
         """Return a file from whose descriptor each process can create the same flag."""
-        try:
-            # This needs no writable directory, which a container may lack.
-            file: IO[bytes] = os.fdopen(os.memfd_create("pgq-flag"), "r+b")
-        except (AttributeError, OSError):
-            file = tempfile.TemporaryFile()  # noqa: SIM115
+        file = unnamed_file()
         file.truncate(1)
         return file
 

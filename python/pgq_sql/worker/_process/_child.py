@@ -6,8 +6,9 @@ send `claim` and `progress`, and it sends `waiting` while the handler waits for 
 ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
-sends `lost` and `shutdown`, and confirms `claim` and `progress` with `recorded`.
-Log records use a third.
+sends `lost` and `shutdown`, and confirms `claim` and `progress` with `recorded`. Shortly before a
+timeout the parent sends `locate`, which that thread answers with `location`. Log records use a
+third channel.
 """
 
 from __future__ import annotations
@@ -42,6 +43,7 @@ from .._job._error_text import describe
 from .._job._execute import execute
 from .._job._held_job import HeldJob, Lost, Shutdown, WorkerContext
 from .._job._jobs import job_factory
+from .._job._location import locate
 from .._job._sync_and_async import resolved
 from .._runners._context import adopt, current_call, reporting_waits
 from .._runners._loops import run_resuming
@@ -52,6 +54,7 @@ from .._runtime._watchdog import Watchdog
 from ._channel import Channel, SharedFlag
 from ._logs import forward_logs
 from ._rows import Row, from_row, key_of, settlement_row
+from ._stack_dump import enable_dumps, keep_from_subprocesses
 
 CONNECTIONS = 8
 """The connection limit for one call, which may use several jobs of a batch at once."""
@@ -63,12 +66,13 @@ TRANSACTION_SETUP = """do $$ begin set local client_connection_check_interval = 
     exception when invalid_parameter_value then null; end $$;"""
 
 
-def main(calls: int, notices: int, logs: int, started: int) -> None:
+def main(calls: int, notices: int, logs: int, started: int, stack_dump: int) -> None:
     """Run handlers for the parent that has passed these file descriptors."""
     channel = _open_channel(calls)
     parent = Parent(channel, _open_channel(notices), SharedFlag(started))
     log_channel = _open_channel(logs)
     os.close(started)
+    keep_from_subprocesses(stack_dump)
     with ExitStack() as stack:
         stack.callback(lambda: limit_exit(time.monotonic() + THREAD_TIMEOUT))
         # A service manager may signal every process, but only the parent decides when to stop.
@@ -85,6 +89,7 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
             del vars(current_process())["_inheriting"]
             forward_logs(log_settings, log_channel)
             executor = Executor(application, label, parent, stack)
+            enable_dumps(stack_dump)
         except BaseException as error:
             has_loaded = application is not None
             # A failed lifespan has logged its traceback.
@@ -116,6 +121,8 @@ class Parent:
         self._recorded = threading.Semaphore(0)
         self.lost: dict[tuple[int, int], Lost] = {}
         """The flags of the current call's jobs."""
+        self.jobs: Sequence[HeldJob] = ()
+        """The current call's jobs, once they have been decoded."""
 
     def send(self, *message: object) -> None:
         """Send a message from any thread."""
@@ -145,7 +152,7 @@ class Parent:
     def finish(self, settlements: Sequence[object]) -> None:
         """End the current call."""
         with self._recording:
-            self.lost = {}
+            self.lost, self.jobs = {}, ()
             self.send("finished", settlements)
 
     def next_call(self) -> tuple[Sequence[Row], bool] | None:
@@ -174,6 +181,12 @@ class Parent:
                         self.shutdown.ends_at = time.monotonic() + ends_in
                     case ("recorded",):
                         self._recorded.release()
+                    case ("locate",):
+                        self._send_location()
+
+    def _send_location(self) -> None:
+        if jobs := self.jobs:
+            self.send("location", jobs[0].key, locate(jobs))
 
 
 class ReportedClaim(Claim):
@@ -241,6 +254,7 @@ class Executor:
             key, values = key_of(row), from_row(row, self._decode)
             claim = ReportedClaim(partial(parent.record, "claim", key))
             jobs.append(self._make_job(*values, lost=parent.lost[key], _claim=claim))
+        parent.jobs = jobs
         returned = partial(parent.send, "returned") if has_timeout else lambda: None
         context = self._context.copy()
         context.run(current_call.set, jobs[0].key)

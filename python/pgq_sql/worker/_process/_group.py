@@ -15,8 +15,9 @@ from subprocess import DEVNULL, Popen, TimeoutExpired
 from typing import Any
 
 from .._runtime._failures import Fail, new_thread
-from ._channel import Channel, SharedFlag
+from ._channel import Channel, SharedFlag, unnamed_file
 from ._logs import serve_logs
+from ._stack_dump import dump_signal, read_location
 
 # The monitor is a process, because a thread of the child cannot run while a handler holds the GIL.
 MONITOR = """\
@@ -26,6 +27,10 @@ os.killpg(0, 9)"""
 CHILD = """\
 import sys; sys.path[:] = sys.argv[1:]
 from {package}._child import main; main(*{descriptors})"""
+CHECK_INTERVAL = 0.1
+"""Seconds between checks of a child and of `job.lost`."""
+EXIT_TIMEOUT = 10.0
+"""Seconds that a child gets for its threads and exit handlers."""
 ORPHAN_TIMEOUT = 1.0
 """Seconds to wait for the other processes of a killed group."""
 LOG_TIMEOUT = 1.0
@@ -41,22 +46,26 @@ class ProcessGroup:
 
     def __init__(self, fail: Fail) -> None:
         self.killed = self._collected = False
+        self.last_location = ""
+        """Where the handler was, if the child has written its stack. `close` sets this."""
         self._lock = threading.Lock()
         with ExitStack() as stack:
             calls, their_calls = map(stack.enter_context, socket.socketpair())
             notices, their_notices = map(stack.enter_context, socket.socketpair())
             logs, their_logs = map(stack.enter_context, socket.socketpair())
             flag_file = stack.enter_context(SharedFlag.new_file())
+            dump_file = stack.enter_context(unnamed_file())
+            stack.callback(self._read_dump, dump_file.fileno())
             self._calls, self._notices = Channel(calls), Channel(notices)
             self.started = SharedFlag(flag_file.fileno())
             """Set by the child when it starts a call."""
             theirs = their_calls, their_notices, their_logs, flag_file
-            descriptors = [one.fileno() for one in theirs]
+            descriptors = [one.fileno() for one in (*theirs, dump_file)]
             code = MONITOR.format(parent=os.getpid())
             self._monitor = stack.enter_context(
                 Popen([sys.executable, "-I", "-S", "-c", code], process_group=0)  # noqa: S603
             )
-            stack.callback(self.kill)
+            stack.callback(self._kill_remaining)
             command = spawn.get_command_line()  # includes the interpreter's options
             code = CHILD.format(package=__package__, descriptors=descriptors)
             self._child = Popen(  # noqa: S603
@@ -101,18 +110,21 @@ class ProcessGroup:
             pass
         raise EOFError
 
-    def kill(self) -> None:
-        """Kill the group. Any thread can call this."""
-        with self._lock, suppress(ProcessLookupError, PermissionError):
+    def kill(self, *, dump_stack: bool = False) -> None:
+        """Kill the group, unless that has been done. Any thread can call this."""
+        with self._lock:
             if not self.killed:
-                self.killed = True
-                # The id cannot have been reused, because the monitor is reaped only after this.
-                os.killpg(self._monitor.pid, signal.SIGKILL)
+                self._signal(dump_signal() if dump_stack else signal.SIGKILL)
+
+    def wait(self, timeout: float) -> bool:
+        """Wait up to `timeout` for the child, and return whether it has ended."""
+        with suppress(TimeoutExpired):
+            self._child.wait(timeout)
+        return self._child.returncode is not None
 
     def close(self, timeout: float = 0) -> str:
         """Wait up to `timeout` for the child, kill the group, and describe how the child ended."""
-        with suppress(TimeoutExpired):
-            self._child.wait(timeout)
+        self.wait(timeout)
         self._resources.close()
         self._child.kill()  # it may have left the group
         status = self._child.wait()
@@ -121,6 +133,20 @@ class ProcessGroup:
             return f"exited with status {status}"
         names = {one.value: one.name for one in signal.Signals}
         return f"was killed by {names.get(-status, f'signal {-status}')}"
+
+    def _kill_remaining(self) -> None:
+        """Send SIGKILL even after `kill`, because a process can ignore the signal for a dump."""
+        with self._lock:
+            self._signal(signal.SIGKILL)
+
+    def _signal(self, number: int) -> None:
+        self.killed = True
+        # The id cannot have been reused: the monitor is reaped only after `_kill_remaining`.
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(self._monitor.pid, number)
+
+    def _read_dump(self, descriptor: int) -> None:
+        self.last_location = read_location(descriptor)
 
     def _collect_orphans(self) -> None:
         """Wait for the child's own processes, which a parent that is PID 1 inherits."""

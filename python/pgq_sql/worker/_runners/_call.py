@@ -44,8 +44,10 @@ class HandlerCall:
     report_at: float = math.inf
     """The monotonic time at which to report a handler that continues after losing its jobs."""
     is_reported: bool = False
+    is_out_of_time: bool = False
+    """Whether the handler has reached its `timeout` or its jobs' `max_run_time`."""
     executor: Any = None
-    """The thread, task or child process that runs the handler. Only the runner uses this."""
+    """The thread, task or `RemoteCall` that runs the handler. Only the runner uses this."""
     cancelled: bool = False
     """Whether the runner has cancelled the task."""
     paused_groups: frozenset[str | None] = frozenset()

@@ -1,0 +1,137 @@
+"""Describes where a running handler is, for the record that accompanies a timeout or a crash.
+
+The worker only prints these frames. It reads no local variable and no source file.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import sys
+import threading
+import weakref
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from itertools import dropwhile, groupby, islice
+from pathlib import Path
+from types import FrameType
+from typing import Any, NamedTuple
+
+from .._runtime._log import log_job
+from ._held_job import HeldJob, current_work
+from ._traceback import INSTALLED, MAX_FRAMES, STANDARD, is_library
+
+SHOWN_AT_EACH_END = 3
+"""The number of innermost frames, and of outermost ones, that a location always shows."""
+SHOWN_BETWEEN = 8
+"""The number of further frames that it shows, all of which are the application's."""
+
+_PACKAGE_FOLDER = f"{Path(__file__).parents[2]}{os.sep}"
+
+
+class Frame(NamedTuple):
+    """One entry of a stack. Every stack in this module begins with the innermost frame."""
+
+    file: str
+    line: int | str
+    function: str
+
+
+def note_thread(job: HeldJob) -> None:
+    """Record that the calling thread runs the job's handler."""
+    job._state.runs_in = threading.get_ident(), None
+
+
+def note_task(job: HeldJob) -> None:
+    """Record that the current asyncio task runs the job's handler."""
+    task = asyncio.current_task()
+    # The reference is weak, because the task's context refers to the job.
+    job._state.runs_in = threading.get_ident(), None if task is None else weakref.ref(task)
+
+
+def continuing_here(*, is_task: bool) -> ExitStack:
+    """Record until the block ends that the handler waits for the calling thread or task."""
+    stack = ExitStack()
+    if isinstance(job := current_work.get(None), HeldJob):
+        stack.callback(setattr, job._state, "runs_in", job._state.runs_in)
+        (note_task if is_task else note_thread)(job)
+    return stack
+
+
+def locate(jobs: Sequence[HeldJob]) -> str:
+    """Describe where the handler of a call is, or return "" if it does not run in this process."""
+    # Of a batch, only the first job that could be decoded has the value.
+    runs_in = next(filter(None, (job._state.runs_in for job in jobs)), None)
+    if runs_in is None:
+        return ""
+    thread, task = runs_in
+    try:
+        frames = _thread_frames(thread) if task is None else _task_frames(thread, task())
+        stack = [Frame(one.f_code.co_filename, one.f_lineno, one.f_code.co_name) for one in frames]
+    except Exception:
+        return ""  # the attributes of an awaitable can run the application's code
+    return describe_stack(stack)
+
+
+def log_location(job: HeldJob, location: str) -> None:
+    """Log a location, unless it is empty."""
+    if location:
+        # At a higher level, an error tracker could create a second event for the failure.
+        log_job(logging.INFO, job, "the handler was in %s", location)
+
+
+def describe_stack(stack: Sequence[Frame]) -> str:
+    """Return the handler's part of a stack in one line, which is empty if there is no such part."""
+    frames = [frame for frame, _ in groupby(_handler_frames(stack))]  # shortens a recursion
+    between = range(SHOWN_AT_EACH_END, len(frames) - SHOWN_AT_EACH_END)
+    of_application = [n for n in between if not is_library(frames[n].file)]
+    omitted = set(between) - set(of_application[:SHOWN_BETWEEN])
+    texts = (
+        "..." if n in omitted else f"{one.function} ({one.file}:{one.line})"
+        for n, one in enumerate(frames)
+    )
+    return ", from ".join(text for text, _ in groupby(texts))
+
+
+def is_ours(frame: Frame) -> bool:
+    """Return whether the frame runs code of this package."""
+    return frame.file.startswith(_PACKAGE_FOLDER)
+
+
+def _handler_frames(stack: Sequence[Frame]) -> list[Frame]:
+    """Remove this package's frames, and the others that lead to the handler."""
+    inwards = list(reversed(stack))
+    entry = next((n for n, frame in enumerate(inwards) if is_ours(frame)), 0)
+    called = [frame for frame in inwards[entry:] if not is_ours(frame)]
+    return list(dropwhile(_is_standard, called))[::-1]
+
+
+def _is_standard(frame: Frame) -> bool:
+    return frame.file.startswith(STANDARD) and not INSTALLED.search(frame.file)
+
+
+def _thread_frames(thread: int, outermost: FrameType | None = None) -> list[FrameType]:
+    frames: list[FrameType] = []
+    frame = sys._current_frames().get(thread)
+    while frame is not None and len(frames) < MAX_FRAMES:
+        frames.append(frame)
+        frame = None if frame is outermost else frame.f_back
+    return frames
+
+
+def _task_frames(thread: int, task: asyncio.Task[Any] | None) -> list[FrameType]:
+    if task is None or task.done():
+        return []
+    coroutine: Any = task.get_coro()
+    running = _thread_frames(thread, coroutine.cr_frame)
+    if coroutine.cr_frame in running:
+        return running  # the task is using the event loop, and may be blocking it
+    # `Task.get_stack` would return only the outermost frame of a suspended coroutine.
+    return list(islice(_awaited_frames(coroutine), MAX_FRAMES))[::-1]
+
+
+def _awaited_frames(awaitable: Any) -> Iterator[FrameType]:
+    while (frame := getattr(awaitable, "cr_frame", None)) is not None:
+        yield frame
+        awaitable = awaitable.cr_await
