@@ -17,12 +17,15 @@ worker logs a failure after the span has ended, so that record has no trace id.
 
 Any exception other than Retry, Snooze, PauseGroup and JobWaiting sets the span's status to error.
 `disposition` is `ack`, `retry`, `snooze`, `pause_group`, `wait`, `abandon` or `dead_letter`.
+
+An exception of a sampler, a span processor or a propagator is logged. It does not change the
+outcome of the enqueue or the job.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from typing import Any, TypeGuard
 
 from opentelemetry import context as current
@@ -44,6 +47,7 @@ from . import (
     Snooze,
 )
 from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
+from ._addon_support._recording import OnEnd, Recording, logging_failure
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._text._task_names import shown_task
 from .client._internal import Row
@@ -67,6 +71,8 @@ TASK = "messaging.pgq_sql.task"
 DISPOSITION = "messaging.pgq_sql.disposition"
 """The settlement that the handler requested: ack, retry, dead_letter, snooze or pause_group."""
 
+_RECORD_SPAN = "record a span"
+
 _tracer = trace.get_tracer("pgq_sql", schema_url="https://opentelemetry.io/schemas/1.44.0")
 
 
@@ -76,9 +82,9 @@ class TracedClient(Client):
     def _rows(self, conn: Joinable | None, function: str, **arguments: object) -> list[Row]:
         if function not in SENDS:
             return super()._rows(conn, function, **arguments)
-        with _sending(function, arguments) as on_rows:
+        with Recording(_RECORD_SPAN, _sending(function, arguments)) as recording:
             rows = super()._rows(conn, function, **arguments)
-            on_rows(rows)
+            recording.result = rows
             return rows
 
 
@@ -90,9 +96,9 @@ class TracedAsyncClient(AsyncClient):
     ) -> list[Row]:
         if function not in SENDS:
             return await super()._rows(conn, function, **arguments)
-        with _sending(function, arguments) as on_rows:
+        with Recording(_RECORD_SPAN, _sending(function, arguments)) as recording:
             rows = await super()._rows(conn, function, **arguments)
-            on_rows(rows)
+            recording.result = rows
             return rows
 
 
@@ -102,14 +108,12 @@ def traced(handler: HandlerT) -> HandlerT:
     The handler may be sync or async, and may take a job or a batch. To set options, write
     `Consumer(traced(handler), ...)`.
     """
-    return wrap_handler(handler, _processing)
+    return wrap_handler(handler, _RECORD_SPAN, _processing)
 
 
 @contextmanager
-def _sending(
-    function: str, arguments: dict[str, object]
-) -> Iterator[Callable[[Sequence[Row]], None]]:
-    """Start a producer span, add its context to the headers, and yield a callback for the rows."""
+def _sending(function: str, arguments: dict[str, object]) -> Iterator[OnEnd]:
+    """Start a producer span, and add its context to the headers."""
     tree = arguments.get("tree")
     destination = (tree if isinstance(tree, dict) else arguments).get(SENDS[function])
     places = _header_places(function, arguments)
@@ -120,23 +124,22 @@ def _sending(
     attributes |= _task_attribute(holder[key] for holder, key in places)
     with _span("send", str(destination), SpanKind.PRODUCER, attributes, links) as span:
         carrier: dict[str, str] = {}
-        propagate.inject(carrier)
+        with logging_failure("store a trace context"):
+            propagate.inject(carrier)
         for (holder, key), found in zip(places, own, strict=True):
             if carrier and found is None:
                 holder[key] = _merge_headers(carrier, holder[key])
 
-        def on_rows(rows: Sequence[Row]) -> None:
-            if function == "enqueue":
+        def on_end(rows: Sequence[Row], error: BaseException | None) -> None:
+            if error is not None:
+                _record_error(span, error)
+            elif function == "enqueue":
                 job_id, outcome = rows[0]
                 span.set_attributes({MESSAGE_ID: str(job_id), OUTCOME: outcome})
             elif function == "publish":
                 span.set_attribute(BATCH, rows[0][0])
 
-        try:
-            yield on_rows
-        except BaseException as error:
-            _record_error(span, error)
-            raise
+        yield on_end
 
 
 def _header_places(function: str, arguments: dict[str, object]) -> list[tuple[Any, str | int]]:
@@ -169,8 +172,8 @@ def _nodes(tree: object) -> Iterator[dict[str, object]]:
 
 
 @contextmanager
-def _processing(work: Work) -> Iterator[Callable[[object], None]]:
-    """Start a consumer span, and yield a callback for the handler's return value."""
+def _processing(work: Work) -> Iterator[OnEnd]:
+    """Start a consumer span that continues the trace in the headers."""
     jobs = jobs_of(work)
     single = isinstance(work, Job)
     attributes: dict[str, AttributeValue] = (
@@ -192,21 +195,19 @@ def _processing(work: Work) -> Iterator[Callable[[object], None]]:
     try:
         with _span("process", jobs[0].queue, SpanKind.CONSUMER, attributes, links) as span:
 
-            def on_result(result: object) -> None:
-                if single:
+            def on_end(result: object, error: BaseException | None) -> None:
+                if error is not None:
+                    if (disposition := _disposition(error)) is not None:
+                        span.set_attribute(DISPOSITION, disposition)
+                    _record_unless_deferred(span, error)
+                elif single:
                     span.set_attribute(DISPOSITION, "ack")
                 elif isinstance(result, Sequence):
                     for job, one in zip(jobs, result, strict=False):
                         if isinstance(one, BaseException):
                             _record_unless_deferred(span, one, {MESSAGE_ID: str(job.job_id)})
 
-            try:
-                yield on_result
-            except BaseException as error:
-                if (disposition := _disposition(error)) is not None:
-                    span.set_attribute(DISPOSITION, disposition)
-                _record_unless_deferred(span, error)
-                raise
+            yield on_end
     finally:
         current.detach(token)
 
@@ -219,20 +220,27 @@ def _span(
     attributes: Mapping[str, AttributeValue],
     links: Sequence[Link],
 ) -> Iterator[Span]:
-    with _tracer.start_as_current_span(
-        f"{operation} {queue}",
-        kind=kind,
-        attributes={
-            "messaging.system": "pgq_sql",
-            "messaging.operation.name": operation,
-            "messaging.operation.type": operation,
-            "messaging.destination.name": queue,
-            **attributes,
-        },
-        links=links,
-        record_exception=False,
-        set_status_on_exception=False,
-    ) as span:
+    attributes = {
+        "messaging.system": "pgq_sql",
+        "messaging.operation.name": operation,
+        "messaging.operation.type": operation,
+        "messaging.destination.name": queue,
+        **attributes,
+    }
+    with ExitStack() as stack:
+        # If the span cannot start, the caller still passes on the trace context and its baggage.
+        span: Span = trace.INVALID_SPAN
+        with logging_failure("start a span"):
+            span = stack.enter_context(
+                _tracer.start_as_current_span(
+                    f"{operation} {queue}",
+                    kind=kind,
+                    attributes=attributes,
+                    links=links,
+                    record_exception=False,
+                    set_status_on_exception=False,
+                )
+            )
         yield span
 
 
@@ -302,9 +310,11 @@ _HEADER_GETTER = _HeaderGetter()
 
 def _extract_context(headers: object) -> Context:
     """Return the trace context in `headers`, or an empty context if there is no valid one."""
-    if not isinstance(headers, Mapping):
-        return Context()
-    return propagate.extract(headers, Context(), _HEADER_GETTER)
+    context = Context()
+    if isinstance(headers, Mapping):
+        with logging_failure("read a trace context"):
+            context = propagate.extract(headers, context, _HEADER_GETTER)
+    return context
 
 
 def _span_context(context: Context) -> trace.SpanContext | None:

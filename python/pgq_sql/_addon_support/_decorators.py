@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
 from functools import wraps
 from typing import Any, TypeAlias, TypeVar, cast
 
 from ..models import Job
 from ..worker._job._consumers import is_coroutine_function
+from ._recording import Recorder, Recording
 
 Work: TypeAlias = Job | Sequence[Job]
 """A handler's argument: one job, or a batch of jobs from one queue."""
-ContextFactory: TypeAlias = Callable[[Work], AbstractContextManager[Callable[[object], None]]]
-"""Creates the context for a handler call. The context yields a callback for the return value."""
 
 HandlerT = TypeVar("HandlerT", bound=Callable[..., Any])
 
 
-def wrap_handler(handler: HandlerT, make_context: ContextFactory) -> HandlerT:
-    """Wrap each call of `handler` in a context. The wrapper is async if `handler` is."""
+def wrap_handler(
+    handler: HandlerT, action: str, recorder_for: Callable[[Work], Recorder]
+) -> HandlerT:
+    """Wrap each call of `handler` in a `Recording`. The wrapper is async if `handler` is."""
     if not callable(handler):
         raise TypeError(
             f"handler must be a function or coroutine function, not {type(handler).__name__}"
@@ -29,19 +29,17 @@ def wrap_handler(handler: HandlerT, make_context: ContextFactory) -> HandlerT:
 
         @wraps(call)
         async def run_coroutine(work: Work) -> object:
-            with make_context(work) as on_result:
-                result: object = await call(work)
-                on_result(result)
-                return result
+            with Recording(action, recorder_for(work)) as recording:
+                recording.result = await call(work)
+                return recording.result
 
         return cast("HandlerT", run_coroutine)
 
     @wraps(call)
     def run(work: Work) -> object:
-        with make_context(work) as on_result:
-            result: object = call(work)
-            on_result(result)
-            return result
+        with Recording(action, recorder_for(work)) as recording:
+            recording.result = call(work)
+            return recording.result
 
     return cast("HandlerT", run)
 

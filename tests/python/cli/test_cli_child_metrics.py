@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -50,12 +51,17 @@ def send(job):
 
 HANDLERS = {"q": send}
 """
+ONLY_TIMED = """\
+from pgq_sql.metrics import timed
+
+HANDLERS = {"q": timed(lambda job: None)}
+"""
 
 
 @contextmanager
-def started(database, folder, env, *options):
+def started(database, folder, env, *options, application=APPLICATION, warnings=()):
     """Yield the metrics port of a worker. A fork would already have imported prometheus_client."""
-    (folder / "jobs.py").write_text(APPLICATION)
+    (folder / "jobs.py").write_text(application)
     command = [sys.executable, "-m", "pgq_sql", "worker", "jobs:HANDLERS", "--dsn", database]
     command += ["--processes", "1", "--metrics-port", "0", *options]
     log = folder / "stderr"
@@ -69,7 +75,9 @@ def started(database, folder, env, *options):
         finally:
             process.terminate()
     assert process.returncode == 0
-    assert "WARNING" not in log.read_text()
+    logged = re.findall("WARNING.*", log.read_text())
+    assert len(logged) == len(warnings), logged
+    assert all(any(text in line for line in logged) for text in warnings), logged
 
 
 def scrape(port, query=""):
@@ -83,7 +91,7 @@ def scrape(port, query=""):
 
 @pytest.mark.parametrize("setup", ["directory", "collector"])
 def test_each_metric_is_exported_once(client, database, tmp_path, setup):
-    (shared := tmp_path / "shared").mkdir()
+    shared = tmp_path / "missing" / "shared"
     env = {VARIABLE: str(shared)}
     if setup == "collector":
         env["OWN_COLLECTOR"] = "1"
@@ -102,6 +110,38 @@ def test_each_metric_is_exported_once(client, database, tmp_path, setup):
             assert (found["computed"], found["constant"]) == ([7], [8])
         assert scrape(port, "?name[]=mails_total") == {"mails_total": [13]}
     assert not list(shared.glob("gauge_live*"))
+
+
+def run_jobs(client, port, count):
+    """Add jobs, and check that each succeeds in its first attempt."""
+    client.enqueue_many("q", [1] * count)
+    acked = f'pgq_worker_jobs_total{{outcome="acked"}} {count}.0'
+    wait_until(lambda: acked in probe(port, "/metrics")[1], WAIT_TIMEOUT)
+    assert 'pgq_worker_jobs_total{outcome="retried"} 0.0' in probe(port, "/metrics")[1]
+
+
+def test_jobs_succeed_with_an_unusable_directory(client, database, tmp_path):
+    env = {VARIABLE: str(tmp_path / "jobs.py" / "shared")}
+    warnings = ["not a writable directory", "cannot record pgq_job_seconds", "cannot read"]
+    with started(database, tmp_path, env, application=ONLY_TIMED, warnings=warnings) as port:
+        run_jobs(client, port, 3)
+
+
+@pytest.mark.parametrize("fault", ["removed", "undeletable file"])
+def test_a_child_is_replaced_after_a_fault_of_the_directory(client, database, tmp_path, fault):
+    shared = tmp_path / "shared"
+    env, option = {VARIABLE: str(shared)}, "--max-jobs-per-process=1"
+    warnings = ["cannot read", "cannot record" if fault == "removed" else "cannot remove"]
+    with started(database, tmp_path, env, option, warnings=warnings) as port:
+        wait_until(lambda: len(list(shared.glob("gauge_livesum_*"))) == 2, WAIT_TIMEOUT)
+        if fault == "removed":
+            shutil.rmtree(shared)
+        else:
+            for file in list(shared.glob("gauge_livesum_*")):
+                file.unlink()
+                (file / "entry").mkdir(parents=True)
+        assert scrape(port)["pgq_worker_claimed_total"] == [0]
+        run_jobs(client, port, 2)
 
 
 def test_a_warning_without_a_directory(monkeypatch, caplog):

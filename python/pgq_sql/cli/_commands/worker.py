@@ -35,6 +35,7 @@ from .._input.options import (
 )
 from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
+from .._operations.metrics_directory import check_metrics_directory, create_metrics_directory
 from .._operations.reloading import follow_supervisor, supervise
 from .._operations.running import ExitLimit, health_checks, run_worker
 
@@ -174,6 +175,7 @@ def worker(
         ctx.reject("with --reload", "until_idle")
         if not follow_supervisor():
             raise typer.Exit(supervise(filter(None, [*references, schedules])))
+    create_metrics_directory()  # the application's metrics open their files when it is imported
     if host := current_host.get():
         host.before_worker()
     loaded, periodic = _load_worker(ctx, handlers, queue, client)
@@ -182,6 +184,7 @@ def worker(
     else:
         ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
     configure_logging(log_level, is_given=ctx.is_given("log_level"))
+    check_metrics_directory()
     options = {
         "concurrency": concurrency,
         "processes": processes,

@@ -16,9 +16,10 @@ from prometheus_client import REGISTRY, CollectorRegistry, Metric
 from prometheus_client.multiprocess import MultiProcessCollector, mark_process_dead
 from prometheus_client.samples import Sample
 
+from ..._addon_support._recording import logging_failure
 from ...worker._internal import after_child_exit, log
+from .metrics_directory import VARIABLE, create_metrics_directory, metrics_directory
 
-VARIABLE = "PROMETHEUS_MULTIPROC_DIR"
 TOTALS = ("counter", "histogram", "summary")
 """The types whose values are sums over all processes."""
 
@@ -28,29 +29,40 @@ Series: TypeAlias = tuple[str, frozenset[tuple[str, str]]]
 @contextmanager
 def registry_with_children() -> Iterator[CollectorRegistry]:
     """Yield a registry that includes the metrics of the children that start in the block."""
-    folder = os.environ.get(VARIABLE, os.environ.get(VARIABLE.lower()))
+    folder = metrics_directory()
     if folder is None:
         # The mode changes how all metrics of a process behave, so the application must choose it.
         log.warning("to export the metrics of child processes, set %s to a directory", VARIABLE)
         yield REGISTRY
         return
-    drop_live_gauges = partial(mark_process_dead, path=folder)
-    after_child_exit.append(drop_live_gauges)
+    clean_up = partial(_clean_up, folder)
+    after_child_exit.append(clean_up)
     try:
-        yield _Registry(Path(folder))
+        yield _Registry(folder)
     finally:
-        after_child_exit.remove(drop_live_gauges)
-        drop_live_gauges(os.getpid())
+        after_child_exit.remove(clean_up)
+        clean_up(os.getpid())
+
+
+def _clean_up(folder: Path, pid: int) -> None:
+    with logging_failure(f"remove a process's gauges from {VARIABLE}"):
+        mark_process_dead(pid, str(folder))  # type: ignore[no-untyped-call]
+    # If the directory has been removed, the next child could not define the application's metrics.
+    create_metrics_directory()
 
 
 def _read(folder: Path) -> list[Metric]:
-    paths = []
-    for file in folder.glob("*.db"):
-        # A file is empty for a moment after a child has created it, and may end with its child.
-        with suppress(FileNotFoundError):
-            if file.stat().st_size:
-                paths.append(str(file))
-    return list(MultiProcessCollector.merge(paths))  # type: ignore[no-untyped-call]
+    """Return the children's metrics, or none after a failure, so that the parent's are served."""
+    families: list[Metric] = []
+    with logging_failure(f"read the metrics in {VARIABLE}"):
+        paths = []
+        for file in folder.iterdir():  # `glob` would ignore a missing directory
+            # A file is empty for a moment after a child has created it, and may end with its child.
+            with suppress(FileNotFoundError):
+                if file.suffix == ".db" and file.stat().st_size:
+                    paths.append(str(file))
+        families += MultiProcessCollector.merge(paths)  # type: ignore[no-untyped-call]
+    return families
 
 
 class _Registry(CollectorRegistry):
