@@ -20,13 +20,23 @@ PAGE = "docs/howto/production.md"
 
 APP = f"""
 import subprocess
+from pgq_sql.metrics import JOB_SECONDS
 
 {code(PAGE, "python")}
 @tasks.task(queue="mails")
 def send() -> None:
+    JOB_SECONDS.labels("mails").observe(1)
     subprocess.run("touch started; until [ -e go ]; do sleep 0.02; done", shell=True, check=True)
 
 tasks.schedule(send.prepare(), cron="@yearly")
+"""
+BLOCKED_APP = f"""
+import os, psycopg
+
+{code(PAGE, "python")}
+@tasks.task(queue="mails")
+def wait() -> None:
+    psycopg.connect(os.environ["PGQ_DSN"], autocommit=True).execute("select pg_advisory_lock(1)")
 """
 
 
@@ -91,6 +101,33 @@ def test_each_alert_query_detects_its_condition(conn, connect, roles):
     assert pgq(UNREACHABLE, "doctor", fails=True).code == 3
 
 
+def test_the_statement_of_a_killed_job_ends(client, conn, connect, roles, tmp_path):
+    section, dsn = f"{PAGE}#End the statements of killed jobs", roles["shop_worker"]
+    statement = code(section, "sql")
+    assert statement == code("docs/howto/django-deploy.md#Roles", "sql")
+    connect(dsn).execute(statement.replace("shop_worker", conninfo_to_dict(dsn)["user"]))
+    check, shown = re.search(r"`(show \w+)` must print `(\w+)`", text_of(section)).groups()
+    assert connect(dsn).execute(check).fetchone() == (shown,)
+
+    def is_waiting():
+        return conn.execute(
+            "select exists (select from pg_locks"
+            " where not granted and pg_backend_pid() = any(pg_blocking_pids(pid)))"
+        ).fetchone()[0]
+
+    (tmp_path / "app.py").write_text(BLOCKED_APP)
+    conn.execute("select pg_advisory_lock(1)")
+    job_id = client.enqueue("mails", {}, headers={"task": "wait"}).job_id
+    command = [sys.executable, "-m", "pgq_sql", "worker", "app:tasks", "--processes=1"]
+    with subprocess.Popen(command, cwd=tmp_path, env={**os.environ, "PGQ_DSN": dsn}) as worker:
+        try:
+            wait_until(is_waiting, timeout=60, message="the task's statement")
+            client.cancel(job_id)
+            wait_until(lambda: not is_waiting(), timeout=60, message="the end of the statement")
+        finally:
+            worker.terminate()
+
+
 def test_the_image_gets_no_file_with_a_password():
     copied = re.findall(r"(?m)^(?:COPY|ADD) (.*) \S+$", code(PAGE, "dockerfile"))
     assert " ".join(copied).split() == ["requirements.txt", "*.whl", "app.py"]
@@ -105,7 +142,18 @@ def worker_command(source):
     return shlex.split(code("docs/howto/connections.md#Connection poolers", "sh"))
 
 
-@pytest.mark.parametrize("source", ["unit", "container", "pooler"])
+def restarted_container(folder):
+    """Return the image's entrypoint and variables, with a stale file in its metrics directory."""
+    dockerfile = code(PAGE, "dockerfile")
+    created = re.search(r"install -d -o shop (\S+)", dockerfile)[1]
+    dockerfile = dockerfile.replace(created, "metrics")
+    (folder / "metrics").mkdir()
+    (folder / "metrics" / "histogram_1.db").write_text("stale")
+    variables = dict(one.split("=") for one in re.search(r"(?m)^ENV (.*)", dockerfile)[1].split())
+    return json.loads(re.search(r"(?m)^ENTRYPOINT (.*)", dockerfile)[1]), variables
+
+
+@pytest.mark.parametrize("source", ["container", "unit", "pooler"])
 @pytest.mark.sample(2)
 def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
     dsn, log = roles["shop_worker"], tmp_path / "log"
@@ -116,7 +164,9 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
         env={**os.environ, "PGQ_DSN": roles["shop_web"]},
         check=True,
     )
-    local = {"8080": "0", "9464": "0", "4": "1"}  # free ports and one child process
+    entrypoint, variables = restarted_container(tmp_path) if source == "container" else ([], {})
+    # Free ports on the loopback address, and one child process.
+    local = {"8080": "0", "9464": "0", "0.0.0.0": "127.0.0.1", "4": "1"}
     arguments = [
         dsn if word.startswith("postgresql://") else local.get(word, word)
         for word in worker_command(source)[1:]
@@ -125,9 +175,9 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
     with (
         log.open("w") as stderr,
         subprocess.Popen(
-            [sys.executable, "-m", "pgq_sql", *arguments],
+            [*entrypoint, sys.executable, "-m", "pgq_sql", *arguments],
             cwd=tmp_path,
-            env={**os.environ, "PGQ_DSN": dsn},
+            env={**os.environ, **variables, "PGQ_DSN": dsn},
             stderr=stderr,
         ) as worker,
     ):
@@ -138,9 +188,10 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
                 probe = re.search(r"(?m)^  CMD (.*)", code(PAGE, "dockerfile"))[1]
                 probe = json.loads(probe.replace("8080", port))
                 subprocess.run([sys.executable, *probe[1:]], check=True)
-                port = re.search(r"/metrics on 0\.0\.0\.0 port (\d+)", log.read_text())[1]
+                port = re.search(r"/metrics on 127\.0\.0\.1 port (\d+)", log.read_text())[1]
                 with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as response:
-                    assert b"\npgq_up 1.0\n" in response.read()
+                    lines = response.read().decode().splitlines()
+                assert {"pgq_up 1.0", 'pgq_job_seconds_count{queue="mails"} 1.0'} <= set(lines)
             worker.send_signal(signal.SIGTERM)
             (tmp_path / "go").touch()
             assert worker.wait(60) == 0
