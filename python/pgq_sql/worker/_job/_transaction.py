@@ -22,6 +22,7 @@ from ._claim import Event
 from ._held_job import HeldJob, context_of, lease_lost
 from ._progress import progress_deferred
 from ._sync_and_async import run_blocking
+from ._transaction_setup import accepted_setup
 
 
 @contextmanager
@@ -37,7 +38,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
             this_try,
             database.borrow() as conn,
             _tracked(jobs, conn, keeps_snapshot(conn)) as application_code,
-            database.begin(conn, _first_statements(jobs[0], checks_lease)),
+            database.begin(conn, run_blocking(_first_statements(jobs[0], conn, checks_lease))),
         ):
             this_try.hand_over(conn)
             with application_code:
@@ -53,17 +54,18 @@ async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> A
     for this_try in database.sessions.tries():
         async with this_try, database.borrow() as conn:
             with _tracked(jobs, conn, await async_keeps_snapshot(conn)) as application_code:
-                async with database.begin(conn, _first_statements(jobs[0], checks_lease)):
+                first = await _first_statements(jobs[0], conn, checks_lease)
+                async with database.begin(conn, first):
                     this_try.hand_over(conn)
                     with application_code:
                         yield conn
                     await ack_in(jobs, partial(database.call_own, conn))
 
 
-def _first_statements(job: HeldJob, checks_lease: bool) -> str:
+async def _first_statements(job: HeldJob, conn: AnyConnection, checks_lease: bool) -> str:
+    setup = await accepted_setup(job, conn)
     if not checks_lease:
-        return ""  # the handler may begin with SET TRANSACTION, which must precede any query
-    setup = context_of(job).setup
+        return setup  # the handler may begin with SET TRANSACTION, which must precede any query
     return f"{setup} select {{schema}}.require_lease({job.job_id:d}, {job.token:d})"
 
 

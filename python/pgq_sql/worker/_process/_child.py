@@ -61,9 +61,8 @@ CONNECTIONS = 8
 THREAD_TIMEOUT = 5.0
 """Seconds that an exiting child waits for threads before it runs its exit handlers."""
 # The statement of a killed child would otherwise run on and keep the job's row locked. A server on
-# Windows rejects the setting.
-TRANSACTION_SETUP = """do $$ begin set local client_connection_check_interval = 200;
-    exception when invalid_parameter_value then null; end $$;"""
+# Windows rejects the setting; see `accepted_setup`.
+TRANSACTION_SETUP = "set local client_connection_check_interval = 200;"
 
 
 def main(calls: int, notices: int, logs: int, started: int, stack_dump: int) -> None:

@@ -24,6 +24,7 @@ from ...errors import InvalidState, translated
 from .._job._held_job import HeldJob, context_of, lease_lost
 from .._job._sync_and_async import resolved
 from .._job._transaction import ApplicationCode, abortable_by_timeout
+from .._job._transaction_setup import accepted_setup
 from .._runtime._log import log_job
 from .._runtime._outage import UNREACHABLE, jittered
 from .._runtime._timings import TIMINGS
@@ -148,9 +149,10 @@ class StepCalls:
         """Open a transaction. Yield its connection and a context for the application's code."""
         async with self._borrow(self._database.borrow) as (conn, call), AsyncExitStack() as stack:
             stack.enter_context(abortable_by_timeout([self._job], call.abortable))
+            setup = await accepted_setup(self._job, conn)
             await self._enter(stack, conn.transaction())
-            if self._context.setup:
-                await resolved(conn.execute(self._context.setup))
+            if setup:
+                await resolved(conn.execute(setup, prepare=False))
             yield conn, ApplicationCode(call, conn)
 
     async def _run_alone(self, text: bytes, values: dict[str, object]) -> list[Row]:
