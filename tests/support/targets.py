@@ -126,6 +126,7 @@ PYTHON = (
     "handlers/test_exits.py",
     "handlers/test_failures.py",
     "handlers/test_handler_timeouts.py",
+    "handlers/test_locations.py",
     "handlers/test_logging_errors.py",
     "handlers/test_lost_leases.py",
     "handlers/test_step_exceptions.py",
