@@ -420,7 +420,8 @@ set local pgq_install.added_functions = '{
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
 "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
-"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)", "_last_lane(bigint)",
+"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
+"_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
@@ -558,8 +559,9 @@ set local pgq_install.added_functions = '{
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
 "_slice_size()", "_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
-"_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
-"_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
+"_slowly_failing_jobs(timestamp with time zone)", "_snapshot_findings()", "_sort_batch(bigint[])",
+"_spend_budget(text,bigint,bigint)", "_spend_locks(integer)",
+"_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
@@ -4491,6 +4493,7 @@ begin
     '_lane_sample_size()',
     '_lane_sweep_is_due(mark,timestamp with time zone)',
     '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
@@ -4834,6 +4837,7 @@ begin
     '_slot_holders(bigint,text,timestamp with time zone)',
     '_slot_item(bigint,text)',
     '_slot_key(bigint,timestamp with time zone)',
+    '_slowly_failing_jobs(timestamp with time zone)',
     '_snapshot_findings()',
     '_sort_batch(bigint[])',
     '_spend_budget(text,bigint,bigint)',
@@ -40481,6 +40485,61 @@ return 250;
 
 comment on function _lane_sample_size is 'Private: returns how many due jobs of a lane, and how many scheduled ones, doctor and stall_metrics examine.';
 
+-- _last_failed_run: returns when a job last failed, and for how long that attempt ran. It returns
+-- no row unless the job has two recorded failures. run_time is null if it is unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
+--         start. Otherwise it is an upper bound from the workers' reports of the last hour.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _last_failed_run(j job, clock timestamptz)
+returns table (failed_at timestamptz, run_time interval)
+language sql
+stable
+as $$
+  select failure.latest, coalesce(
+    (select failure.latest - s.started_at
+      from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
+      where s.started_at >= failure.previous and s.started_at < failure.latest
+        -- Workers may have claimed and released a due job since the failure. A scheduled job has
+        -- another token only if that run was snoozed, or a later one was.
+        and (s.token = j.token or j.run_at <= clock)
+      order by s.token desc
+      limit 1),
+    (select least(
+        _seconds(max(m.max_run_seconds)),
+        failure.latest - failure.previous,
+        -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
+        -- a missing start proves nothing, because a sweep may have deleted it.
+        case when j.lease_until is null then coalesce(j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)) end)
+      -- A report can arrive in the next minute. Until it does, the previous failure stands in.
+      from (
+        values (failure.previous), (failure.previous + interval '1 minute'),
+          (failure.latest), (failure.latest + interval '1 minute')
+      ) report (sent_at)
+      cross join lateral (
+        select x.max_run_seconds from task_minute x
+        where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
+          and x.queue_id = _queue_of(j.lane_id)
+          and x.task = _tracked_task(j.headers -> 'task') collate "C"
+          and x.failed > 0
+        offset 0
+      ) m
+      having max(m.max_run_seconds) is not null))
+  from (
+    select min(e.failed_at) as previous, max(e.failed_at) as latest
+    from (
+      select x.failed_at from job_error x where x.job_id = j.id order by x.number desc limit 2
+    ) e
+    having count(e.failed_at) = 2
+  ) failure
+  offset 0
+$$;
+
+comment on function _last_failed_run is 'Private: returns when a job last failed, and for how long that attempt ran. It returns no row unless the job has two recorded failures. run_time is null if it is unknown.';
+
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
 -- Locks:  none.
@@ -40867,6 +40926,89 @@ $$;
 
 comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
 
+-- _slowly_failing_jobs: returns the running and retrying jobs that keep failing after long
+-- attempts. run_time is that of the last failed attempt, and duration is the time since the first.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
+create or replace function _slowly_failing_jobs(clock timestamptz)
+returns table (
+  queue text,
+  task text,
+  job_id bigint,
+  failures integer,
+  run_time interval,
+  duration interval
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_histories constant integer := 1000;
+  -- The error histories lead to a retry even if it waits in the middle of a backlog.
+  candidates bigint[] := array(
+    select e.job_id from job_error e where e.sweep_at is not null
+    order by e.sweep_at limit max_histories);
+begin
+  -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
+  if cardinality(candidates) = max_histories then
+    candidates := candidates || array(
+      select j.id
+      from queue q
+      cross join _queue_lanes(q.id, clock) l
+      cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+      cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+      where q.current and _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold());
+  end if;
+
+  return query
+  with slow as materialized (
+    select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
+      j.lease_until is not null as has_lease, counted.failures, last_run.run_time
+    from job j
+    cross join lateral (
+      select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      offset 0
+    ) counted (failures)
+    cross join lateral (
+      select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
+      offset 0
+    ) last_run
+    where j.id = any (candidates)
+      -- A suspended or parked job cannot take a slot.
+      and j.run_at < 'infinity'
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      and (last_run.run_time >= interval '1 minute'
+        -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        or last_run.run_time >= interval '1 second'
+          and j.run_at <= last_run.failed_at + last_run.run_time / 2)
+  )
+  select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
+    clock - (
+      -- The history can begin with failures from before a redrive.
+      select min(e.failed_at)
+      from (
+        select x.failed_at from job_error x where x.job_id = s.id
+        order by x.number desc limit s.failures
+      ) e)
+  from slow s
+  cross join lateral (
+    select v.name from queue v
+    where v.id = _queue_of(s.lane_id) and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  -- A job can have reached a sleep or a wait since it failed.
+  where s.has_lease or _substate(s.id, clock) = 'retrying';
+end
+$$;
+
+comment on function _slowly_failing_jobs is 'Private: returns the running and retrying jobs that keep failing after long attempts. run_time is that of the last failed attempt, and duration is the time since the first.';
+
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
 --
@@ -40951,8 +41093,8 @@ $$;
 
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
 
--- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs and
--- schedules that skip their ticks.
+-- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
+-- failing jobs that hold slots, and schedules that skip their ticks.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -40993,6 +41135,23 @@ begin
   order by q.name, r.task;
 
   return query
+  select 'warning', 'failing jobs hold slots', format('queue "%s"', f.queue),
+    concat(
+      format('%s or more jobs have failed %s or more times, such as job %s; attempts take up to %s',
+        cardinality(f.ids), f.failures, f.ids[1], date_trunc('second', f.run_time)),
+      '; task "' || f.task || '"'),
+    'To free the slots, pause the queue, suspend the jobs when their attempts have ended, and '
+      'resume the queue. Resume the jobs after you have fixed the cause. '
+      || _listing_hint(jsonb_build_object('queue', f.queue, 'ids', f.ids[1:100]))
+  from (
+    select j.queue, j.task, array_agg(j.job_id order by j.job_id) as ids,
+      min(j.failures) as failures, max(j.run_time) as run_time
+    from _slowly_failing_jobs(clock) j
+    group by j.queue, j.task
+  ) f
+  order by f.queue collate "C", f.task;
+
+  return query
   select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
     format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
       coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
@@ -41007,7 +41166,7 @@ begin
 end
 $$;
 
-comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold slots, and schedules that skip their ticks.';
 
 -- _step_findings: returns doctor's findings about queues whose steps keep using their own attempts.
 --
@@ -41492,12 +41651,16 @@ begin
   return query
   with skipping as materialized (
     select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  ), failing as materialized (
+    select f.queue, max(f.duration) as duration from _slowly_failing_jobs(clock) f group by f.queue
   )
   select q.name collate "default", k.kind, coalesce(k.duration, '0')
   from queue q
   left join skipping s on s.queue = q.name collate "C"
+  left join failing f on f.queue = q.name collate "C"
   cross join lateral (
     values
+      ('failing', f.duration),
       ('group', (
         select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
@@ -41520,6 +41683,8 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed. Schema
+  releases before 0009 lack this kind.
 * `group`: `backlog behind group`. The time for which the first job has been due.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.

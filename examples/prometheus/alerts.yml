@@ -53,6 +53,16 @@ groups:
           summary: A job of queue {{ $labels.queue }} has run far longer than its task usually does.
           description: "Run: pgq jobs --queue {{ $labels.queue }} --state running"
 
+      # The range bridges a restart of the worker that exports the metric.
+      - alert: PgqFailingJobsHoldSlots
+        expr: max_over_time(pgq_stall_seconds{kind="failing"}[2m]) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs of queue {{ $labels.queue }} keep failing after long attempts.
+          description: "They occupy slots that other jobs need. Run: pgq doctor"
+
       # The job can kill the worker that exports the metric, and the range bridges these gaps.
       - alert: PgqJobCrashing
         expr: max_over_time(pgq_crashing_jobs[5m]) > 0

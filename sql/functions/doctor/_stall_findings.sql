@@ -1,5 +1,5 @@
--- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs and
--- schedules that skip their ticks.
+-- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
+-- failing jobs that hold slots, and schedules that skip their ticks.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -38,6 +38,23 @@ begin
   from queue q, _long_running_jobs(q.id, clock) r
   where q.current
   order by q.name, r.task;
+
+  return query
+  select 'warning', 'failing jobs hold slots', format('queue "%s"', f.queue),
+    concat(
+      format('%s or more jobs have failed %s or more times, such as job %s; attempts take up to %s',
+        cardinality(f.ids), f.failures, f.ids[1], date_trunc('second', f.run_time)),
+      '; task "' || f.task || '"'),
+    'To free the slots, pause the queue, suspend the jobs when their attempts have ended, and '
+      'resume the queue. Resume the jobs after you have fixed the cause. '
+      || _listing_hint(jsonb_build_object('queue', f.queue, 'ids', f.ids[1:100]))
+  from (
+    select j.queue, j.task, array_agg(j.job_id order by j.job_id) as ids,
+      min(j.failures) as failures, max(j.run_time) as run_time
+    from _slowly_failing_jobs(clock) j
+    group by j.queue, j.task
+  ) f
+  order by f.queue collate "C", f.task;
 
   return query
   select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),

@@ -21,12 +21,16 @@ begin
   return query
   with skipping as materialized (
     select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  ), failing as materialized (
+    select f.queue, max(f.duration) as duration from _slowly_failing_jobs(clock) f group by f.queue
   )
   select q.name collate "default", k.kind, coalesce(k.duration, '0')
   from queue q
   left join skipping s on s.queue = q.name collate "C"
+  left join failing f on f.queue = q.name collate "C"
   cross join lateral (
     values
+      ('failing', f.duration),
       ('group', (
         select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
@@ -49,6 +53,8 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed. Schema
+  releases before 0009 lack this kind.
 * `group`: `backlog behind group`. The time for which the first job has been due.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.

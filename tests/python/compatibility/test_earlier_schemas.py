@@ -241,7 +241,10 @@ FEATURES = {
         "reopen_step": lambda c: c.reopen_step(DEAD, "pay"),
         "rerun_for_children": lambda c: c.rerun_for_children(*lease(c)),
         "estimate_jobs": lambda c: c.estimate_jobs(),
-        "stall_metrics": lambda c: {(one.queue, one.kind) for one in c.stall_metrics()},
+        # Release 0009 has added the kind "failing".
+        "stall_metrics": lambda c: {
+            (one.queue, one.kind) for one in c.stall_metrics() if one.kind != "failing"
+        },
         "pause_queue_until": lambda c: c.pause_queue("mails", duration=HOUR),
         "retry_for of a new queue": lambda c: c.create_queue("new", retry_for=HOUR),
         "retry_for of a queue": lambda c: c.alter_queue("mails", retry_for=HOUR),

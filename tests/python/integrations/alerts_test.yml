@@ -11,6 +11,7 @@ tests:
       - {series: 'pgq_paused{queue="q"}', values: 0x36}
       - {series: 'pgq_oldest_ready_seconds{queue="q"}', values: 3x10 310 3x24}
       - {series: 'pgq_retrying_attempts{queue="q"}', values: 1x10 2 3 0 2x22}
+      - {series: 'pgq_stall_seconds{queue="q",kind="failing"}', values: 0x10 20 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="group"}', values: 0x10 310 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="running"}', values: 0x10 70 0x24}
       - {series: 'pgq_stall_seconds{queue="q",kind="schedule"}', values: 0x10 70 0x24}
@@ -154,3 +155,18 @@ tests:
         eval_time: 11m
         exp_samples: [{labels: '{alertname="PgqUnknownTask",queue="d",kind="unknown_task"}', value: 1}]
       - {expr: *firing, eval_time: 16m, exp_samples: []}
+
+  - name: jobs keep timing out, also across a restart of the worker, until they are suspended
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'pgq_stall_seconds{queue="q",kind="failing"}', values: 0 600+60x5 stale 1020+60x4 0x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m, exp_samples: []}
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: &holding
+          - {labels: '{alertname="PgqFailingJobsHoldSlots",queue="q",kind="failing"}', value: 1}
+      - {expr: *firing, eval_time: 7m, exp_samples: *holding}
+      - {expr: *firing, eval_time: 12m, exp_samples: *holding}
+      - {expr: *firing, eval_time: 15m, exp_samples: []}

@@ -44,7 +44,7 @@ def details(client, finding):
 
 def stalls(client):
     (family,) = (one for one in QueueMetrics(client).collect() if one.name == "pgq_stall_seconds")
-    assert len(family.samples) == 4
+    assert len(family.samples) == 5
     return {one.labels["kind"]: one.value for one in family.samples if one.value}
 
 
@@ -154,6 +154,24 @@ class TestLongRunningJob:
         listed = pgq(database, "jobs", "--state", "running").out
         assert re.search(r"(?is)running for.* 2 ?h", listed)
         assert re.search(r"started</span> <time[^>]*>2 h ago", web.get("/jobs").text)
+
+
+def test_failing_jobs_are_linked_in_every_state(client, at, database):
+    client.alter_queue("q", max_attempts=9, retry_delay=timedelta(0))
+    ids = {client.enqueue("q", headers={"task": "secret"}).job_id for _ in range(3)}
+    for seconds in 300, 600, 900:
+        jobs = client.claim("q", "w", 3)
+        at(seconds)
+        for job in jobs:
+            client.heartbeat(job.job_id, job.token)
+            client.retry(job.job_id, job.token)
+    client.reschedule(max(ids), delay=DAY)
+    client.claim("q", "w")
+    client.enqueue("q", headers={"task": "secret"})
+    assert stalls(client) == {"failing": 600}
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as hiding:
+        assert "secret" not in hiding.get("/").text
+        assert linked_jobs(hiding, "failing jobs hold slots") == ids
 
 
 class TestSkippedTicks:

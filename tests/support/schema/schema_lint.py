@@ -56,6 +56,7 @@ INLINED = [
     "_ready_jobs",
     "_running_jobs",
     "_long_running_jobs",
+    "_last_failed_run",
     "_group_stall",
     "_skipping_schedules",
     "_has_unknown_task",

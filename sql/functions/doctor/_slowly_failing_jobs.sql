@@ -1,0 +1,80 @@
+-- _slowly_failing_jobs: returns the running and retrying jobs that keep failing after long
+-- attempts. run_time is that of the last failed attempt, and duration is the time since the first.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
+create or replace function _slowly_failing_jobs(clock timestamptz)
+returns table (
+  queue text,
+  task text,
+  job_id bigint,
+  failures integer,
+  run_time interval,
+  duration interval
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_histories constant integer := 1000;
+  -- The error histories lead to a retry even if it waits in the middle of a backlog.
+  candidates bigint[] := array(
+    select e.job_id from job_error e where e.sweep_at is not null
+    order by e.sweep_at limit max_histories);
+begin
+  -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
+  if cardinality(candidates) = max_histories then
+    candidates := candidates || array(
+      select j.id
+      from queue q
+      cross join _queue_lanes(q.id, clock) l
+      cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+      cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+      where q.current and _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold());
+  end if;
+
+  return query
+  with slow as materialized (
+    select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
+      j.lease_until is not null as has_lease, counted.failures, last_run.run_time
+    from job j
+    cross join lateral (
+      select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      offset 0
+    ) counted (failures)
+    cross join lateral (
+      select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
+      offset 0
+    ) last_run
+    where j.id = any (candidates)
+      -- A suspended or parked job cannot take a slot.
+      and j.run_at < 'infinity'
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      and (last_run.run_time >= interval '1 minute'
+        -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        or last_run.run_time >= interval '1 second'
+          and j.run_at <= last_run.failed_at + last_run.run_time / 2)
+  )
+  select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
+    clock - (
+      -- The history can begin with failures from before a redrive.
+      select min(e.failed_at)
+      from (
+        select x.failed_at from job_error x where x.job_id = s.id
+        order by x.number desc limit s.failures
+      ) e)
+  from slow s
+  cross join lateral (
+    select v.name from queue v
+    where v.id = _queue_of(s.lane_id) and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  -- A job can have reached a sleep or a wait since it failed.
+  where s.has_lease or _substate(s.id, clock) = 'retrying';
+end
+$$;
