@@ -19,7 +19,7 @@ Any exception other than Retry, Snooze, PauseGroup and JobWaiting sets the span'
 `disposition` is `ack`, `retry`, `snooze`, `pause_group`, `wait`, `abandon` or `dead_letter`.
 
 An exception of a sampler, a span processor or a propagator is logged. It does not change the
-outcome of the enqueue or the job.
+outcome of the enqueue or the job. A killed process loses the spans that it has not exported.
 """
 
 from __future__ import annotations

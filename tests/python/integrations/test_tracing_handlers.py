@@ -27,6 +27,7 @@ from pgq_sql import (
     Worker,
     tracing,
 )
+from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain
 from pgq_sql.tracing import TracedAsyncClient, TracedClient, traced
 from support.integrations.spans import attributes, ids, key, links, recording
@@ -383,6 +384,29 @@ def test_the_guides_example(client, spans, database, monkeypatch):
     assert len(names) == 4
     for name in names:
         assert f'"messaging.pgq_sql.{name}"' in Path(tracing.__file__).read_text()
+
+
+def test_the_tasks_of_the_guide_may_be_sync_or_async(client, database, spans):
+    source = re.search(r"`(Tasks\(.*\))`", GUIDE.read_text())[1]
+
+    async def run():
+        async with TracedAsyncClient(database) as async_client:
+            clients = {"TracedClient": lambda: client, "TracedAsyncClient": lambda: async_client}
+            tasks = eval(source, {"Tasks": Tasks, "traced": traced, **clients})
+
+            @tasks.task(queue="emails")
+            def first() -> None:
+                current_job().set_progress(1)
+
+            @tasks.task(queue="emails")
+            async def second() -> None: ...
+
+            first.enqueue()
+            await second.async_enqueue()
+            return await tasks.async_worker().run(until_idle=True)
+
+    assert asyncio.run(run()).acked == 2
+    assert len(spans.named("send emails")) == len(spans.named("process emails")) == 2
 
 
 def test_traced_preserves_handler_kind(database):
