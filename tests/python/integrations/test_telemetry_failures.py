@@ -1,12 +1,14 @@
 """A failure of metrics or tracing does not change the outcome of a job or an enqueue."""
 
 import asyncio
-from dataclasses import dataclass
+import shutil
+from dataclasses import dataclass, replace
 
 import pytest
 from opentelemetry import baggage, context, propagate
 from opentelemetry.sdk.trace import SynchronousMultiSpanProcessor
 from opentelemetry.sdk.trace.sampling import ParentBased
+from prometheus_client import REGISTRY
 
 from pgq_sql import BatchConsumer, DeadLetter, QueueNotFound
 from pgq_sql._addon_support import _recording
@@ -110,6 +112,17 @@ def test_a_lasting_failure_is_logged_again(job, monkeypatch, caplog):
     monkeypatch.setattr(_recording, "WARNING_INTERVAL", 0)
     timed(id)(job)
     assert len(warnings(caplog)) == 2
+
+
+def test_no_series_is_added_on_a_full_disk(job, monkeypatch, tmp_path, caplog):
+    monkeypatch.setenv("PROMETHEUS_MULTIPROC_DIR", str(tmp_path))
+    job = replace(job, queue="full-disk")
+    for free, count in (0, None), (10**6, 1), (0, 2):
+        monkeypatch.setattr(shutil, "disk_usage", lambda _, free=free: (10**9, 10**9 - free, free))
+        assert timed(lambda _: "result")(job) == "result"
+        assert REGISTRY.get_sample_value("pgq_job_seconds_count", {"queue": job.queue}) == count
+    (warning,) = warnings(caplog)
+    assert str(tmp_path) in warning
 
 
 def test_malformed_headers(client, spans):

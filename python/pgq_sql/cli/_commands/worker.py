@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
+from ..._addon_support._metrics_directory import check_metrics_directory, create_metrics_directory
 from ..._addon_support._task_registry import TaskRegistry, default_worker
 from ..._schema._install import SCHEMA
 from ...client import AsyncClient, Client
@@ -35,7 +36,6 @@ from .._input.options import (
 )
 from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
-from .._operations.metrics_directory import check_metrics_directory, create_metrics_directory
 from .._operations.reloading import follow_supervisor, supervise
 from .._operations.running import ExitLimit, health_checks, run_worker
 

@@ -16,9 +16,13 @@ from prometheus_client import REGISTRY, CollectorRegistry, Metric
 from prometheus_client.multiprocess import MultiProcessCollector, mark_process_dead
 from prometheus_client.samples import Sample
 
+from ..._addon_support._metrics_directory import (
+    VARIABLE,
+    create_metrics_directory,
+    metrics_directory,
+)
 from ..._addon_support._recording import logging_failure
 from ...worker._internal import after_child_exit, log
-from .metrics_directory import VARIABLE, create_metrics_directory, metrics_directory
 
 TOTALS = ("counter", "histogram", "summary")
 """The types whose values are sums over all processes."""

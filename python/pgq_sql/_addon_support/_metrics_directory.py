@@ -1,12 +1,16 @@
 """The directory of prometheus_client's multiprocess mode. This module works without the library."""
 
+import errno
 import os
+import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from ...worker._internal import log
+from ._recording import log
 
 VARIABLE = "PROMETHEUS_MULTIPROC_DIR"
+MIN_FREE_BYTES = 64 * 1024
+"""Enough for several processes to add a series at the same time."""
 
 
 def metrics_directory() -> Path | None:
@@ -20,6 +24,18 @@ def create_metrics_directory() -> None:
     if folder := metrics_directory():
         with suppress(OSError):
             folder.mkdir(parents=True, exist_ok=True)
+
+
+def require_free_space() -> None:
+    """Raise OSError if the directory's file system is full.
+
+    The library adds a series by writing to a sparse, mapped file. Without space, that raises no
+    exception, but kills the process with SIGBUS.
+    """
+    if (folder := metrics_directory()) and folder.is_dir():
+        total, _, free = shutil.disk_usage(folder)
+        if total and free < MIN_FREE_BYTES:  # a file system without a limit reports zeros
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(folder))
 
 
 def check_metrics_directory() -> None:
