@@ -1,24 +1,21 @@
 """Kills and suspends worker processes, terminates sessions and restarts the server under load."""
 
-import os
 import random
 import signal
-import subprocess
-import sys
 import time
 from collections import Counter
 from functools import partial
-from pathlib import Path
 
-from harness.load import server_ledger, settle_audit
+from harness.load import attempts, server_ledger, settle_audit
 from harness.load.actor_pool import ActorPool, is_drained
 from harness.load.actors import QUICK_RETRIES, Producer, create_queue, rows
+from harness.load.worker_process import WorkerProcess, guide_command, shut_down
 from pgq_sql import Client
 
 HANDLERS = "harness.load.chaos_handlers"
 LISTENER = "chaos-listener"
 QUEUES = ("transactional", "plain", "minimal")
-WORKER_KINDS = ("minimal", "threads", "tasks")
+WORKER_KINDS = ("minimal", "threads", "tasks", "children")
 
 # Times in seconds.
 LEASE = 2.0
@@ -45,40 +42,22 @@ def random_faults(seed, duration):
     return faults
 
 
-class WorkerProcess(subprocess.Popen):
-    """A worker that runs the module `handlers`. It is killed at the end of a `with` block."""
+class ChaosWorker(WorkerProcess):
+    """A worker of one of the WORKER_KINDS that runs the module `handlers`."""
 
     def __init__(self, dsn, kind, name, log_folder, handlers=HANDLERS):
         self.kind = kind
-        self.name = name
-        self.log = log_folder / f"{name}.log"
         self.suspended_until = None
-        arguments = [handlers]
-        if kind != "minimal":
-            arguments = ["pgq_sql", "worker", f"{handlers}:{kind.upper()}"]
-            arguments += ["--dsn", dsn, "--worker", name, "--concurrency", "4"]
-            arguments += ["--listener-dsn", f"{dsn}&application_name={LISTENER}"]
-            arguments += ["--poll-interval", "1s", "--log-level", "warning"]
-        with self.log.open("w") as output:
-            super().__init__(
-                [sys.executable, "-W", "ignore", "-m", *arguments],
-                cwd=Path(__file__).parents[2],
-                env=os.environ | {"CHAOS_DSN": dsn, "CHAOS_WORKER": name},
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=output,
-            )
-
-    def __exit__(self, *_):
-        self.close()
-
-    def close(self):
-        self.kill()
-        self.wait()
-
-    def describe(self):
-        log_tail = self.log.read_text().splitlines()[-15:]
-        return "\n  ".join([f"{self.name}, exit code {self.poll()}:", *log_tail])
+        target = f"{handlers}:{kind.upper()}"
+        labels = ["--worker", name, "--listener-dsn", f"{dsn}&application_name={LISTENER}"]
+        if kind == "minimal":
+            command = [handlers]
+        elif kind == "children":
+            command = [*guide_command(target), *labels]
+        else:
+            command = ["pgq_sql", "worker", target, *labels, "--concurrency", "4"]
+            command += ["--poll-interval", "1s", "--log-level", "warning"]
+        super().__init__(command, dsn, name, log_folder)
 
 
 class Chaos:
@@ -92,9 +71,11 @@ class Chaos:
         self.workers = []
         self.failed_workers = set()
         """Workers that exited unasked or with an error."""
+        self.unnamed_attempts = []
         self.faults = Counter()
         self.terminated_sessions = 0
         self._started = 0
+        self._spared = []
 
     def run(self, faults):
         """Injects the faults in order and drains the queues. Returns figures and violations."""
@@ -106,6 +87,8 @@ class Chaos:
         try:
             for kind in WORKER_KINDS * 2:
                 self._start_worker(kind)
+            # Only the log of a worker that is never killed has to be complete.
+            self._spared = [w for w in self.workers[: len(WORKER_KINDS)] if w.kind != "minimal"]
             with Client(self.pool.dsn) as client:
                 produce = Producer(partial(enqueue, client), rollback_rate=0.05, interval=0.04)
                 with self.pool.running({"producer": (2, produce)}):
@@ -114,7 +97,7 @@ class Chaos:
                     self._wait_for_progress()
             with self.pool.connect() as conn:
                 self.pool.sleep(RECOVERY_TIMEOUT, until=lambda: is_drained(conn))
-                self._stop_workers()
+                self.failed_workers.update(shut_down(self.workers))
                 return self._report(server_ledger.totals(conn), settle_audit.totals(conn))
         finally:
             for worker in self.workers:
@@ -123,7 +106,7 @@ class Chaos:
     def _start_worker(self, kind):
         self._started += 1
         name = f"{kind}-{self._started}"
-        self.workers.append(WorkerProcess(self.pool.dsn, kind, name, self.log_folder))
+        self.workers.append(ChaosWorker(self.pool.dsn, kind, name, self.log_folder))
 
     def _inject(self, faults):
         # An action returns whether it found a target.
@@ -143,9 +126,10 @@ class Chaos:
         while any(worker.suspended_until for worker in self.workers):
             self._resume_due_workers()
 
-    def _pick_worker(self, kind):
+    def _pick_worker(self, kind, spared=()):
         """Returns a worker that is not suspended, preferably one with a lease, or None."""
         active = [w for w in self.workers if w.kind == kind and not w.suspended_until]
+        active = [worker for worker in active if worker not in spared]
         if not active:
             return None
         with self.pool.connect() as conn:
@@ -158,7 +142,7 @@ class Chaos:
             return self.rng.choice(busy() or active)
 
     def _kill_worker(self):
-        if worker := self._pick_worker(self.rng.choice(WORKER_KINDS)):
+        if worker := self._pick_worker(self.rng.choice(WORKER_KINDS), self._spared):
             self._record_exits()
             worker.close()
             self.workers.remove(worker)
@@ -204,25 +188,22 @@ class Chaos:
             ((since,),) = rows(conn, "select clock_timestamp()")
 
             def stalled():
-                pids = rows(conn, "select distinct pid from ledger.effect where at > %s", since)
-                return [w for w in self.workers if w.poll() is None and (w.pid,) not in pids]
+                names = rows(conn, "select distinct worker from ledger.effect where at > %s", since)
+                return [w for w in self.workers if w.poll() is None and (w.name,) not in names]
 
             self.pool.sleep(RECOVERY_TIMEOUT, until=lambda: not stalled())
             assert not stalled(), "\n".join(f"stalled: {w.describe()}" for w in stalled())
 
-    def _stop_workers(self):
-        self._record_exits()
-        for worker in self.workers:
-            worker.terminate()
-        self.failed_workers.update(w for w in self.workers if w.wait(RECOVERY_TIMEOUT) != 0)
-
     def _report(self, totals, settlements):
+        audit = attempts.LogAudit(self.log_folder, self._spared)
+        self.unnamed_attempts = audit.unnamed()
         figures = {
             **{f"fault: {name}": count for name, count in sorted(self.faults.items())},
             "sessions terminated": self.terminated_sessions,
             "jobs": totals.jobs,
             "job effects": totals.effects,
             "settlements of lost leases rejected": settlements.stale_rejected,
+            "attempts compared with the log": len(audit.stopped + audit.repeated),
         }
         violations = {
             "jobs lost": totals.lost,
@@ -231,6 +212,7 @@ class Chaos:
             "effects of rolled-back jobs": totals.unrecorded,
             "settlements of lost leases accepted": settlements.stale_accepted,
             "settlements of valid leases rejected": settlements.valid_rejected,
+            attempts.UNNAMED: len(self.unnamed_attempts),
             "workers that failed": len(self.failed_workers),
         }
         return figures, violations
@@ -245,6 +227,9 @@ def enqueue(client, conn, rng):
         {"action": rng.choice(actions), "seconds": rng.choice(durations)}
         for _ in range(rng.randint(1, 4))
     ]
-    ids = [job.job_id for job in client.enqueue_many(queue, payloads, conn=conn)]
+    jobs = client.enqueue_many(
+        queue, payloads, headers=[{"task": queue}] * len(payloads), conn=conn
+    )
+    ids = [job.job_id for job in jobs]
     conn.execute("insert into ledger.enqueued select unnest(%s::bigint[])", [ids])
     return dict.fromkeys(ids)

@@ -1,4 +1,4 @@
-"""Handlers for the chaos scenario: `pgq worker harness.load.chaos_handlers:THREADS`, or TASKS.
+"""Handlers for the chaos scenario. `pgq worker` runs THREADS, TASKS or CHILDREN.
 
 Run as a program, this module is a minimal worker such as one written in another language. It sends
 no heartbeats, so after being suspended it acks jobs whose leases have expired.
@@ -14,15 +14,19 @@ from datetime import timedelta
 
 import psycopg
 
+from harness.load.attempts import WORKER, recorded
 from pgq_sql import Client, DeadLetter, Retry, Snooze
+from pgq_sql.tasks import Tasks, current_job
 
-INSERT_EFFECT = "insert into ledger.effect (job_id, transactional, pid) values (%s, %s, %s)"
+NAME = os.environ[WORKER]
+TIMEOUT = timedelta(minutes=5)
+INSERT_EFFECT = "insert into ledger.effect (job_id, transactional, worker) values (%s, %s, %s)"
 
 
 def commit_effect(job):
     """Records the job's effect independently of its ack."""
-    with psycopg.connect(os.environ["CHAOS_DSN"], autocommit=True) as conn:
-        conn.execute(INSERT_EFFECT, [job.job_id, False, os.getpid()])
+    with psycopg.connect(os.environ["PGQ_DSN"], autocommit=True) as conn:
+        conn.execute(INSERT_EFFECT, [job.job_id, False, NAME])
 
 
 def raise_as_requested(job):
@@ -40,7 +44,7 @@ def raise_as_requested(job):
 def transactional(job):
     raise_as_requested(job)
     with job.transaction() as conn:
-        conn.execute(INSERT_EFFECT, [job.job_id, True, os.getpid()])
+        conn.execute(INSERT_EFFECT, [job.job_id, True, NAME])
         time.sleep(job.payload["seconds"])
 
 
@@ -53,7 +57,7 @@ def plain(job):
 async def async_transactional(job):
     raise_as_requested(job)
     async with job.transaction() as conn:
-        await conn.execute(INSERT_EFFECT, [job.job_id, True, os.getpid()])
+        await conn.execute(INSERT_EFFECT, [job.job_id, True, NAME])
         await asyncio.sleep(job.payload["seconds"])
 
 
@@ -63,8 +67,19 @@ async def async_plain(job):
     await asyncio.sleep(job.payload["seconds"])
 
 
-THREADS = {"transactional": transactional, "plain": plain}
-TASKS = {"transactional": async_transactional, "plain": async_plain}
+THREADS = {"transactional": recorded(transactional), "plain": recorded(plain)}
+TASKS = {"transactional": recorded(async_transactional), "plain": recorded(async_plain)}
+CHILDREN = Tasks(Client(), application="chaos", middleware=[recorded])
+
+
+@CHILDREN.task(name="transactional", queue="transactional", timeout=TIMEOUT)
+def transactional_task(action: str, seconds: float) -> None:
+    transactional(current_job())
+
+
+@CHILDREN.task(name="plain", queue="plain", timeout=TIMEOUT)
+def plain_task(action: str, seconds: float) -> None:
+    plain(current_job())
 
 
 def run_minimal_worker():
@@ -79,9 +94,9 @@ def run_minimal_worker():
             stopping.wait(0.1)
         return ()
 
-    with Client(os.environ["CHAOS_DSN"]) as client:
+    with Client(os.environ["PGQ_DSN"]) as client:
         while not stopping.is_set():
-            jobs = with_retries(client.claim, "minimal", os.environ["CHAOS_WORKER"], 3)
+            jobs = with_retries(client.claim, "minimal", NAME, 3)
             for job in jobs:
                 with_retries(commit_effect, job)
                 time.sleep(job.payload["seconds"])

@@ -39,16 +39,21 @@ class Cluster(ExitStack):
         self._standby = self._stalled_sender = None
         server = private.server
         self._ports = (server.port, server.port + 1)
+        self.dsn = self.add_database(DATABASE)
+        self.callback(self._kill_stalled_sender)
+
+    def add_database(self, name):
+        """Creates a database with the schema, and returns a connection string like `dsn`."""
+        server = self.primary.server
         with server.admin() as admin:
-            admin.execute(f'create database {DATABASE} owner "{server.owner}"')
-        install(server.dsn(DATABASE, server.owner))
-        self.dsn = make_conninfo(
-            server.dsn(DATABASE, server.owner),
+            admin.execute(f'create database {name} owner "{server.owner}"')
+        install(server.dsn(name, server.owner))
+        return make_conninfo(
+            server.dsn(name, server.owner),
             host=f"{server.host},{server.host}",
             port="{},{}".format(*self._ports),
             target_session_attrs="read-write",
         )
-        self.callback(self._kill_stalled_sender)
 
     def add_standby(self, *, synchronous):
         """Starts a standby and waits until it is streaming."""
@@ -83,8 +88,14 @@ class Cluster(ExitStack):
         os.kill(self._stalled_sender, signal.SIGSTOP)
 
     def fail_over(self):
+        self.kill_primary()
+        self.promote()
+
+    def kill_primary(self):
         self.primary.kill()
         self._kill_stalled_sender()
+
+    def promote(self):
         self._standby.promote()
         self.primary = self._standby
 
@@ -93,8 +104,7 @@ class Cluster(ExitStack):
         self.primary.set("alter system set default_transaction_read_only = on")
         self.wait_for_row("select 1 where current_setting('transaction_read_only') = 'on'")
         self.wait_for_replication()
-        self._standby.promote()
-        self.primary = self._standby
+        self.promote()
 
     def _kill_stalled_sender(self):
         if self._stalled_sender is not None:

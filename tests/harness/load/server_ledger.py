@@ -12,7 +12,7 @@ create table ledger.enqueued (job_id bigint);
 create table ledger.effect (
   job_id bigint,
   transactional boolean default true,
-  pid integer,
+  worker text,
   at timestamptz default clock_timestamp()
 );
 """

@@ -8,7 +8,9 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from pgq_sql import AsyncRunningJob, RunningJob, SignalTimeout
+from harness.load.attempts import recorded
+from pgq_sql import AsyncRunningJob, Client, RunningJob, SignalTimeout
+from pgq_sql.tasks import Tasks, current_job
 
 STEPS = range(1, 6)
 STEP_AFTER_WAIT = 4
@@ -55,5 +57,11 @@ async def run_in_task(job: AsyncRunningJob) -> None:
         value = await job.transactional_step(f"step {step}", partial(effect, step, value))
 
 
-THREADS = {"q": run_in_thread}
-TASKS = {"q": run_in_task}
+THREADS = {"q": recorded(run_in_thread)}
+TASKS = {"q": recorded(run_in_task)}
+CHILDREN = Tasks(Client(), application="signals", middleware=[recorded])
+
+
+@CHILDREN.task(queue="q", timeout=timedelta(minutes=5))
+def run_in_child(timeout: float | None) -> None:
+    run_in_thread(current_job())

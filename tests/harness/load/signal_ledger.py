@@ -89,10 +89,11 @@ def enqueue(conn: Connection, timings: list[str]) -> None:
         for timing in timings:
             conn.execute(
                 "with recorded as ("
-                "  insert into ledger.job select job_id, %s from pgq_sql.enqueue('q', %s)"
+                "  insert into ledger.job select job_id, %s"
+                "  from pgq_sql.enqueue('q', %s, headers => %s)"
                 "  returning *)"
                 " insert into ledger.unsent table recorded",
-                [timing, Jsonb({"timeout": TIMINGS[timing][0]})],
+                [timing, Jsonb({"timeout": TIMINGS[timing][0]}), Jsonb({"task": "run_in_child"})],
             )
 
 

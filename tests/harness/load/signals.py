@@ -8,8 +8,9 @@ from pathlib import Path
 
 from harness.load import signal_ledger
 from harness.load.actor_pool import ActorPool
-from harness.load.chaos import RECOVERY_TIMEOUT, WorkerProcess
+from harness.load.chaos import RECOVERY_TIMEOUT, ChaosWorker
 from harness.load.crashes import crash
+from harness.load.worker_process import shut_down
 from support.postgres.private_server import Node
 from support.postgres.servers import Connection
 
@@ -36,9 +37,9 @@ class Signals:
         self.log_folder = log_folder
         self.pool = ActorPool(dsn, seed)
         self.rng = random.Random(f"signals/{seed}")
-        self.workers: list[WorkerProcess] = []
-        self.failed_workers: list[WorkerProcess] = []
-        """Workers that exited unasked."""
+        self.workers: list[ChaosWorker] = []
+        self.failed_workers: list[ChaosWorker] = []
+        """Workers that exited unasked or with an error."""
         self.faults: Counter[str] = Counter()
 
     def run(self) -> None:
@@ -46,22 +47,23 @@ class Signals:
         with self.pool.connect() as conn:
             signal_ledger.prepare(conn, LEASE)
         try:
-            for kind in ("threads", "tasks"):
+            for kind in ("threads", "tasks", "children"):
                 self._start_worker(kind, f"{kind}-0")
             with self.pool.running({"producer": (1, self._produce), "sender": (2, send)}):
                 targets = range(JOBS_PER_FAULT, self.jobs, JOBS_PER_FAULT)
                 for target, fault in zip(targets, cycle(FAULTS)):
                     if not self._wait_until_ended(target):
-                        return
+                        break
                     self._inject(fault)
-                self._wait_until_ended(self.jobs)
+                else:
+                    self._wait_until_ended(self.jobs)
+            self.failed_workers += shut_down(self.workers)
         finally:
-            self.failed_workers += [w for w in self.workers if w.poll() is not None]
             for worker in self.workers:
                 worker.close()
 
     def _start_worker(self, kind: str, name: str) -> None:
-        self.workers.append(WorkerProcess(self.pool.dsn, kind, name, self.log_folder, HANDLERS))
+        self.workers.append(ChaosWorker(self.pool.dsn, kind, name, self.log_folder, HANDLERS))
 
     def _produce(self, conn: Connection, rng: random.Random) -> None:
         ((enqueued, live),) = conn.execute(COUNTS)

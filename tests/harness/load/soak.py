@@ -16,9 +16,10 @@ from pathlib import Path
 
 import psycopg
 
-from harness.load import soak_app
+from harness.load import attempts, soak_app
 from harness.load.control_loop import ControlLoop
-from support.postgres.servers import ROOT, wait_until
+from harness.load.worker_process import WorkerProcess, guide_command
+from support.postgres.servers import wait_until
 
 JOBS_PER_SECOND = 20
 CLOCK_SPEED = 24 * 60
@@ -36,11 +37,10 @@ QUEUE_OPTIONS = (
     "--retry-for 1d --max-crashes 6 --keep-done 7d --keep-dead 7d"
     f" --visibility-timeout {LEASE.total_seconds():.0f}s"
 )
-WORKER_OPTIONS = (
-    "--drain-timeout 30s --announce-stop --prune-schedules --health-port 0 --metrics-port 0"
-    " --sweep-interval 20s"
-)
-PERMANENT_WORKERS = {"threads": "", "processes": "--processes 4"}
+WORKER_OPTIONS = ("--metrics-port", "0", "--sweep-interval", "20s")
+PERMANENT_WORKERS = ("threads", "processes")
+HANGING_JOBS = 12
+"""One for each slot of the permanent workers."""
 
 RELATIONS = """
 select relname, relkind = 'r', pg_table_size(oid) from pg_class
@@ -77,14 +77,20 @@ class Soak:
                 arguments = [*command.split(), soak_app.QUEUE, "--dsn", self.dsn]
                 subprocess.run([PGQ, *arguments], check=True, stdout=subprocess.DEVNULL)
             worker_dsn = self._create_role(conn, "worker", "producer")
-            for name, options in PERMANENT_WORKERS.items():
-                self._workers[name] = stack.enter_context(self._worker(name, worker_dsn, options))
+            for name in PERMANENT_WORKERS:
+                self._workers[name] = stack.enter_context(self._worker(name, worker_dsn))
             reporting = "select from pgq_sql.workers"
             wait_until(lambda: conn.execute(reporting).rowcount == len(self._workers), 120)
             with psycopg.connect(self._create_role(conn, "producer")) as producer:
                 self._run_load(conn, producer, worker_dsn, random.Random(seed), duration)
+            # Earlier timeouts would replace the children, and so hide their growth.
+            for _ in range(HANGING_JOBS):
+                soak_app.hang_once.using(conn=conn).enqueue()
             self._drain(conn)
         self._read_events()
+
+    def log_audit(self):
+        return attempts.LogAudit(self.folder, self._workers.values())
 
     def extra_waits(self):
         """Returns the extra wait of each job whose first attempt reached its task."""
@@ -97,21 +103,13 @@ class Soak:
         return self.server.dsn(conn.info.dbname, name, password)
 
     @contextmanager
-    def _worker(self, name, dsn, options="", stop=signal.SIGTERM):
-        arguments = f"worker {soak_app.__name__}:tasks {WORKER_OPTIONS} {options}".split()
-        environ = os.environ | {"PGQ_DSN": dsn, soak_app.EVENTS_VARIABLE: str(self._events_path)}
-        with (self.folder / f"{name}.log").open("a") as log:
-            process = subprocess.Popen(
-                [PGQ, *arguments],
-                cwd=ROOT / "tests",
-                env=environ,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-            )
+    def _worker(self, name, dsn, stop=signal.SIGTERM):
+        command = guide_command(f"{soak_app.__name__}:tasks", processes=name != "threads")
+        variables = {soak_app.EVENTS_VARIABLE: str(self._events_path)}
+        process = WorkerProcess([*command, *WORKER_OPTIONS], dsn, name, self.folder, **variables)
         try:
             yield process
-            assert process.poll() is None, f"a worker has exited: see {log.name}"
+            assert process.poll() is None, f"a worker has exited: see {process.log}"
         finally:
             process.send_signal(stop)
             process.wait(60)

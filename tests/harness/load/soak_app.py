@@ -6,6 +6,7 @@ import time
 from datetime import timedelta
 from pathlib import Path
 
+from harness.load.attempts import recorded
 from pgq_sql import AbandonLease, Client
 from pgq_sql.tasks import Failure, Tasks, current_job
 
@@ -18,7 +19,7 @@ EVENTS_VARIABLE = "SOAK_EVENTS"
 SUCCEEDING = {"succeeds": 924, "fails once": 50, "abandons once": 10}
 DYING = {"is rejected": 10, "always fails": 5, "always abandons": 1}
 
-tasks = Tasks(Client(), application="soak")
+tasks = Tasks(Client(), application="soak", middleware=[recorded])
 
 
 class Rejected(Exception):
@@ -60,6 +61,12 @@ def send(number: int, behaviour: str, enqueued_at: float) -> int:
         raise
     record("succeeded", number)
     return number
+
+
+@tasks.task(queue=QUEUE, timeout=TIMEOUT)
+def hang_once() -> None:
+    if current_job().attempt == 1:
+        time.sleep(1.5 * TIMEOUT.total_seconds())
 
 
 @tasks.task(queue=QUEUE, timeout=TIMEOUT)

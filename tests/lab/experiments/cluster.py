@@ -8,6 +8,9 @@ After a third of the jobs, the experiment kills shard 1, and restarts it once th
 completed further jobs. After two thirds, it kills shard 2 and promotes its synchronous standby. The
 forwarders also treat one successful delivery in twenty as a lost response, and so repeat it. Each
 committed order must have exactly one effect, and no other order may have any.
+
+The servers of shards 1 and 2 also have [production workers](#workers), for which both faults are
+long outages. Their jobs do not pass through the router.
 """
 
 import random
@@ -19,7 +22,9 @@ import psycopg
 
 from harness import claim_paths
 from harness.load.failover import Cluster
+from harness.load.production import ProductionWorkers, outlast_lease
 from lab.environment import describe, installed_database, open_server, private_server
+from lab.production import with_production
 from lab.records import Outcome
 from pgq_sql import BatchConsumer, Client, Worker, router
 from pgq_sql.outbox import Forwarder
@@ -96,6 +101,10 @@ class Deployment(ExitStack):
                 conn.execute("create table effects (id bigint); create index on effects (id)")
             (router.add_shard if number else router.install)(dsn, shard.dsn)
             enter(running(Worker(client, {f"q{number}": BatchConsumer(record_effects)})))
+        self.production = {
+            shard: enter(ProductionWorkers(shard.add_database("production"), options.seed))
+            for shard in self.shards[1:]
+        }
         self.shards[2].add_standby(synchronous=True)
         self.producer = enter(psycopg.connect(self.application, autocommit=True))
         self.producer.execute("create table orders (id bigserial primary key)")
@@ -127,12 +136,18 @@ def run(options):
     with Deployment() as system:
         system.start(options)
         steady, crashing, replicated = system.shards
-        system.produce(2 * sixth, crashing)
-        crashing.primary.kill()
-        system.produce(sixth, steady, replicated)
-        crashing.primary.start()
-        system.produce(sixth, replicated)
-        replicated.fail_over()
+        with system.production[crashing].holding_jobs():
+            system.produce(2 * sixth, crashing)
+            crashing.primary.kill()
+            system.produce(sixth, steady, replicated)
+            outlast_lease()
+            crashing.primary.start()
+        with system.production[replicated].holding_jobs():
+            system.produce(sixth, replicated)
+            replicated.kill_primary()
+            outlast_lease()
+            replicated.promote()
+        reports = [production.finish() for production in system.production.values()]
         system.produce(options.jobs - 4 * sixth)
 
         databases = [system.application, *(shard.dsn for shard in system.shards)]
@@ -155,4 +170,4 @@ def run(options):
         "effects of jobs that were rolled back": len(effects.keys() - orders),
         "dead jobs": dead,
     }
-    return Outcome(server, figures, violations, leases=leases)
+    return with_production(Outcome(server, figures, violations, leases=leases), *reports)

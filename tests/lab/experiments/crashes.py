@@ -5,6 +5,9 @@ kills a backend (PostgreSQL then ends all other sessions), or shuts the server d
 checkpoint. It compares the tables with the clients' records after each recovery and after the queue
 has drained. Finally, `pg_amcheck` verifies every table against its indexes.
 
+The [production workers](#workers) run through these crashes, and then through two long outages,
+after a kill of the postmaster and after a shutdown without a checkpoint.
+
 This tests process crashes, not power loss: the operating system keeps what the server has written.
 
 A job counts as committed only if its producer received the response. A commit without a response
@@ -12,9 +15,12 @@ may also have succeeded, so more jobs can be acked than are counted as committed
 PostgreSQL can reuse the id of a job that was never committed, which is no violation.
 """
 
+from functools import partial
+
 from harness import claim_paths
 from harness.load.crashes import KINDS, Crashes
 from lab.environment import describe, installed_database, private_server
+from lab.production import production_workers, with_production
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
@@ -32,7 +38,11 @@ def run(options):
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
         claim_paths.observe(dsn)
         scenario = Crashes(private, dsn, options.seed)
-        scenario.run(options.times)
+        with production_workers(private.server, options.seed) as production:
+            scenario.run(options.times)
+            production.outage(private.node.kill, private.node.start)
+            production.outage(partial(private.node.stop, "immediate"), private.node.start)
+            report = production.finish()
         corruptions = private.node.amcheck(dbname_of(dsn))
         ledger = scenario.ledger
         figures = {
@@ -45,10 +55,11 @@ def run(options):
             "ids of rolled-back jobs that a later job received": ledger.reused_ids,
         }
         violations = scenario.violations | {"corruptions found by pg_amcheck": len(corruptions)}
-        return Outcome(
+        outcome = Outcome(
             describe(private.server),
             figures,
             violations,
             corruptions[:20],
             leases=claim_paths.leases(dsn),
         )
+        return with_production(outcome, report)

@@ -8,6 +8,10 @@ A synchronous standby (`synchronous_standby_names`) must keep every acknowledged
 asynchronous standby loses the commits that it has not received, and the table counts those losses.
 Neither may issue a job id or a token twice, because a worker that claimed before the failover could
 then settle the wrong job.
+
+The [production workers](#workers) run through these failovers, and through one more of each kind in
+which a long outage precedes the promotion. With an asynchronous standby, their logs need not name a
+job that runs again after its handler has returned, because the standby may lack its ack.
 """
 
 from collections import Counter
@@ -15,7 +19,9 @@ from statistics import median_high
 
 from harness import claim_paths
 from harness.load.failover import Cluster, Failovers
+from harness.load.production import ProductionWorkers, outlast_lease
 from lab.environment import describe, private_server
+from lab.production import with_production
 from lab.records import Outcome
 
 COUNTERS = ("synchronous: jobs whose",)
@@ -29,13 +35,16 @@ def add_options(add):
 
 
 def run(options):
-    runs, leases = [], Counter()
+    runs, reports, leases = [], [], Counter()
     for synchronous in (True, False):
         with private_server(options.pg) as private, Cluster(private) as cluster:
             server = describe(private.server)
             claim_paths.observe(cluster.dsn)
             runs.append(Failovers(cluster, options.seed, synchronous=synchronous))
-            runs[-1].run(options.times)
+            with ProductionWorkers(cluster.add_database("production"), options.seed) as production:
+                runs[-1].run(options.times)
+                fail_over_slowly(cluster, production, synchronous)
+                reports.append(production.finish(loses_commits=not synchronous))
             leases += claim_paths.leases(cluster.dsn)
     durable, lossy = runs
     recovery_times = durable.recovery_times + lossy.recovery_times
@@ -53,4 +62,13 @@ def run(options):
         **{f"synchronous: {name}": count for name, count in durable.losses.items()},
         **{name: count + lossy.violations[name] for name, count in durable.violations.items()},
     }
-    return Outcome(server, figures, violations, leases=leases)
+    return with_production(Outcome(server, figures, violations, leases=leases), *reports)
+
+
+def fail_over_slowly(cluster, production, synchronous):
+    cluster.add_standby(synchronous=synchronous)
+    with production.holding_jobs():
+        cluster.wait_for_replication()
+        cluster.kill_primary()
+        outlast_lease()
+        cluster.promote()

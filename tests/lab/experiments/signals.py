@@ -1,14 +1,16 @@
 """Runs jobs with steps and a signal while workers and the server crash.
 
-A threaded worker and an asyncio worker run jobs of five transactional steps, with a wait after the
-third. Two sessions send each job's signal at one of five times: at once, as the wait begins, during
-the wait, at its deadline, or after it has timed out. A job whose wait times out waits again without
-a deadline, so only the signal can finish it. One signal in ten is rolled back, and one in ten is
-followed by a second with another value. After every 250 jobs, the experiment kills a worker or
-crashes the server.
+A threaded worker, an asyncio worker and a worker with the production guide's command run jobs of
+five transactional steps, with a wait after the third. Two sessions send each job's signal at one of
+five times: at once, as the wait begins, during the wait, at its deadline, or after it has timed
+out. A job whose wait times out waits again without a deadline, so only the signal can finish it.
+One signal in ten is rolled back, and one in ten is followed by a second with another value. After
+every 250 jobs, the experiment kills a worker or crashes the server.
 
 Each step records its input and a random result in its own transaction, and each sender records its
 signal in the same way. The checks compare these records after the last job has ended.
+
+The [production workers](#workers) run through the server's crashes, and through one long outage.
 """
 
 import tempfile
@@ -17,9 +19,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 from harness import claim_paths
-from harness.load import signal_ledger
+from harness.load import attempts, signal_ledger
 from harness.load.signals import Signals
 from lab.environment import describe, installed_database, private_server
+from lab.production import production_workers, with_production
 from lab.records import Outcome
 
 COUNTERS = ("step effects", "signals", "second signals")
@@ -37,6 +40,7 @@ def run(options: Namespace) -> Outcome:
         private_server(options.pg) as private,
         installed_database(private.server) as dsn,
         tempfile.TemporaryDirectory(prefix="pgq-lab-") as logs,
+        production_workers(private.server, options.seed) as production,
     ):
         claim_paths.observe(dsn)
         signals = Signals(private.node, dsn, options.seed, options.jobs, Path(logs))
@@ -46,10 +50,15 @@ def run(options: Namespace) -> Outcome:
             found = signal_ledger.violations(conn)
         violations = {label: len(rows) for label, rows in found.items()}
         details = [f"{label}: {row}" for label, rows in found.items() for row in rows[:5]]
-        return Outcome(
+        unnamed = attempts.LogAudit(Path(logs), signals.workers).unnamed()
+        details += unnamed
+        outcome = Outcome(
             describe(private.server),
             {**{f"fault: {name}": count for name, count in signals.faults.items()}, **figures},
-            violations | {"workers that failed": len(signals.failed_workers)},
+            violations
+            | {"workers that failed": len(signals.failed_workers), attempts.UNNAMED: len(unnamed)},
             details + [worker.describe() for worker in {*signals.failed_workers, *signals.workers}],
             leases=claim_paths.leases(dsn),
         )
+        production.outage(private.node.kill, private.node.start)
+        return with_production(outcome, production.finish())

@@ -2,9 +2,11 @@
 
 A producer enqueues 20 typed tasks a second, in one transaction. Three `pgq worker` programs run
 them with the roles and options of the [production guide](howto/production.md). Two run throughout,
-one with threads and one with four child processes. The third runs for 20 seconds every two minutes,
-and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1% let a lease expire.
-Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at `max_crashes`.
+one with threads and one with four child processes. The third, also with children, runs for 20
+seconds every two minutes, and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1%
+let a lease expire. Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at
+`max_crashes`. After the last sample, 12 more jobs exceed their timeout once. The logs of the two
+permanent workers must [name each stopped or repeated attempt](#workers).
 
 The queue's clock advances a day in each minute, so the longest retention, 7 days, passes eight
 times in an hour. Unlike in the guide, `keep_dead` is 7 days, a lease lasts 15 real seconds, and
@@ -47,6 +49,7 @@ from typing import NamedTuple
 from matplotlib.figure import Figure
 
 from harness import claim_paths
+from harness.load import attempts
 from harness.load.control_loop import summarize
 from harness.load.soak import CLOCK_SPEED, Soak
 from harness.load.soak_app import DYING
@@ -104,14 +107,20 @@ def run(options):
         soak.run(options.seed, options.minutes * 60)
         leases = claim_paths.leases(dsn)
         server = describe(private.server)
-    violations, details = job_violations(soak), []
+    audit = soak.log_audit()
+    details = audit.unnamed()
+    violations = job_violations(soak) | {
+        attempts.UNNAMED: len(details),
+        "runs in which no handler was stopped": int(not audit.stopped),
+    }
     for kind, measure in MEASURES.items():
         rises = rising(soak.samples, kind)
         violations[f"{measure.title} that did not level off"] = len(rises)
         details += [f"{kind}, {name}: {rise}" for name, rise in rises.items()]
     figure = plot(soak.samples)
     figure.savefig(folder / "soak.png")
-    figures = job_figures(soak) | sampled_figures(soak.samples)
+    figures = job_figures(soak) | {"handlers stopped": len(audit.stopped)}
+    figures |= sampled_figures(soak.samples)
     figures |= {f"extra wait: {name}": n for name, n in summarize(soak.extra_waits()).items()}
     return Outcome(server, figures, violations, details, figure, leases)
 

@@ -1,20 +1,34 @@
 """Kills and suspends workers and restarts the server.
 
-Threaded workers, asyncio workers and minimal workers without heartbeats run in separate processes
-while producers enqueue. The experiment kills workers, suspends them until their leases expire,
-terminates sessions, and restarts the server with and without a checkpoint. After the last fault,
-every worker must resume and every job must finish.
+Threaded workers, asyncio workers, workers with the [production guide's](howto/production.md)
+command and minimal workers without heartbeats share the jobs while producers enqueue. The
+experiment kills workers, suspends them until their leases expire, terminates sessions, and restarts
+the server with and without a checkpoint. After the last fault, every worker must resume and every
+job must finish.
 
 A job's effect is a row that its handler inserts. Effects and jobs differ in number, because some
 jobs are dead-lettered on purpose, and an effect outside the transaction of the ack can be repeated.
+
+Handlers also record the start and end of each attempt in a file. A worker that is never killed must
+name the job in a warning or error for each attempt that it stopped, or that had to be repeated.
+
+This experiment and several others apply that check to three *production workers*, which have their
+own database on the same server. One runs the guide's command, with four child processes. The others
+omit `--processes`, and use threads and coroutines. Their jobs have 2-second leases and quick
+retries, and 2% exceed their timeout once. In a *long outage*, each worker holds two more jobs. The
+lease of one expires, and the experiment fails unless that stops a child and a coroutine. The other
+has a 60-second lease, and must run only once if the outage ends within 30 seconds. Here, the long
+outages are a restart of the server and a suspension of the three workers.
 """
 
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from harness import claim_paths
 from harness.load.chaos import Chaos, random_faults
 from lab.environment import describe, installed_database, private_server
+from lab.production import production_workers, with_production
 from lab.records import Outcome
 
 COUNTERS = ("sessions terminated", "job effects", "settlements")
@@ -29,11 +43,15 @@ def run(options):
         private_server(options.pg) as private,
         installed_database(private.server) as dsn,
         tempfile.TemporaryDirectory(prefix="pgq-lab-") as logs,
+        production_workers(private.server, options.seed) as production,
     ):
         claim_paths.observe(dsn)
         chaos = Chaos(private, dsn, options.seed, Path(logs))
         figures, violations = chaos.run(random_faults(options.seed, options.minutes * 60))
-        details = [worker.describe() for worker in chaos.failed_workers]
-        return Outcome(
+        details = [worker.describe() for worker in chaos.failed_workers] + chaos.unnamed_attempts
+        outcome = Outcome(
             describe(private.server), figures, violations, details, leases=claim_paths.leases(dsn)
         )
+        production.outage(partial(private.node.stop, "fast"), private.node.start)
+        production.outage(production.suspend, production.resume)
+        return with_production(outcome, production.finish())

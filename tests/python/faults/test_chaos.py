@@ -8,22 +8,27 @@ import pytest
 from harness.load import server_ledger
 from harness.load.actor_pool import is_drained
 from harness.load.actors import create_queue, rows
-from harness.load.chaos import FAULT_WEIGHTS, QUEUES, Chaos, WorkerProcess
+from harness.load.chaos import FAULT_WEIGHTS, QUEUES, Chaos, ChaosWorker
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 
 
-@pytest.mark.parametrize("kind", ["threads", "tasks"])
+@pytest.mark.parametrize(
+    "kind", ["threads", "tasks", pytest.param("children", marks=pytest.mark.slow)]
+)
 def test_the_job_of_a_killed_worker_takes_effect_once(conn, database, tmp_path, kind):
     server_ledger.create(conn)
     for queue in QUEUES:
         create_queue(conn, queue, lease=600, retry_delay="0")
-    conn.execute("""select pgq_sql.enqueue('transactional', '{"action": "ack", "seconds": 600}')""")
+    conn.execute(
+        """select pgq_sql.enqueue('transactional', '{"action": "ack", "seconds": 600}',
+             headers => '{"task": "transactional"}')"""
+    )
     uncommitted_effect = """
         select 1 from pg_stat_activity where datname = current_database()
           and state = 'idle in transaction' and query like 'insert into ledger.effect%%'
     """
-    with WorkerProcess(database, kind, "killed", tmp_path):
+    with ChaosWorker(database, kind, "killed", tmp_path):
         wait_until(lambda: scalar(conn, uncommitted_effect), 60)
     assert rows(conn, "select state, attempt from pgq_sql.jobs") == [("running", 1)]
 
@@ -31,10 +36,10 @@ def test_the_job_of_a_killed_worker_takes_effect_once(conn, database, tmp_path, 
     conn.execute(
         """update pgq_sql.job set lease_until = now(), payload = payload || '{"seconds": 0}'"""
     )
-    with WorkerProcess(database, kind, "successor", tmp_path) as successor:
+    with ChaosWorker(database, kind, "successor", tmp_path) as successor:
         wait_until(lambda: is_drained(conn), 60)
 
-    assert rows(conn, "select pid from ledger.effect") == [(successor.pid,)]
+    assert rows(conn, "select worker from ledger.effect") == [(successor.name,)]
 
 
 @pytest.mark.slow

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from harness.load import signal_ledger
-from harness.load.signal_handlers import THREADS
+from harness.load.signal_handlers import run_in_thread
 from pgq_sql import Client
 from pgq_sql.testing import drain
 from support.schema.injection import inject, redefine, trigger
@@ -49,9 +49,9 @@ def test_an_injected_fault_is_detected(conn, database, fault):
     rng = random.Random(0)
 
     with Client(database) as client:
-        drain(client, THREADS)
+        drain(client, {"q": run_in_thread})
         while signal_ledger.send_signal(conn, rng):
             pass
-        drain(client, THREADS)
+        drain(client, {"q": run_in_thread})
 
     assert [label for label, rows in signal_ledger.violations(conn).items() if rows] == expected

@@ -63,10 +63,14 @@ class Pgbouncer:
             )
         )
         self.log = self.folder / "log"
+        self.start()
+
+    def start(self):
+        """Start PgBouncer, also after `kill`, and wait until it accepts connections."""
         account = self._account()
         if account is not None:
             shutil.chown(self.folder, account)
-        with self.log.open("w") as log:
+        with self.log.open("a") as log:
             self._process = subprocess.Popen(
                 [PROGRAM, self.folder / "ini"],
                 cwd=self.folder,
@@ -105,9 +109,12 @@ class Pgbouncer:
             return False
         return True
 
-    def close(self):
+    def kill(self):
         self._process.kill()
         self._process.wait()
+
+    def close(self):
+        self.kill()
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def console(self, command):
