@@ -69,9 +69,9 @@ class ActorPool:
         target = len(jobs) + count
         self.wait_until(lambda: len(jobs) >= target, f"{count} more jobs")
 
-    def wait_until_drained(self):
+    def wait_until_drained(self, timeout=120):
         with self.connect() as conn:
-            self.wait_until(lambda: is_drained(conn), "all queues empty")
+            self.wait_until(lambda: is_drained(conn), "all queues empty", timeout)
 
     def _raise_first_error(self):
         if self.errors:

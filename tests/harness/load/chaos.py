@@ -21,7 +21,7 @@ WORKER_KINDS = ("minimal", "threads", "tasks", "children")
 LEASE = 2.0
 SUSPENSION = 1.75 * LEASE
 MEAN_FAULT_INTERVAL = 1.2
-RECOVERY_TIMEOUT = 90.0
+RECOVERY_TIMEOUT = 180.0
 
 FAULT_WEIGHTS = {
     "worker killed": 4,

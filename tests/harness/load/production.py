@@ -159,8 +159,9 @@ class ProductionWorkers(ExitStack):
         return WorkerProcess([*command, *self._options], self._worker_dsn, name, self.folder)
 
     def _produce(self, conn, rng):
+        backlogs = Counter(queue for (queue,) in conn.execute("select queue from pgq_sql.jobs"))
         for queue in WORKERS:
-            if scalar(conn, "select count(*) from pgq_sql.jobs where queue = %s", queue) < BACKLOG:
+            if backlogs[queue] < BACKLOG:
                 seconds, hangs_once = rng.uniform(0, 0.5), rng.random() < self._hang_rate
                 arguments = {"seconds": seconds, "hangs_once": hangs_once}
                 with conn.transaction():

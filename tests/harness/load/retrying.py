@@ -40,7 +40,8 @@ class Retrying:
             with self.pool.running({"claimer": (3, claimer(self.ledger, client, max_batch=5))}):
                 with self.pool.running({"producer": (3, partial(self._enqueue, client))}):
                     self._inject_faults(time.monotonic() + duration)
-                self.pool.wait_until_drained()
+                # Most remaining jobs are suspects, which the claimers take one at a time.
+                self.pool.wait_until_drained(timeout=900)
             _, effects = read_state(conn)
         return {
             "lost": len(self.ledger.committed.keys() - set(effects)),

@@ -6,7 +6,7 @@ from collections import Counter
 from itertools import cycle
 from pathlib import Path
 
-from harness.load import signal_ledger
+from harness.load import attempts, signal_ledger
 from harness.load.actor_pool import ActorPool
 from harness.load.chaos import RECOVERY_TIMEOUT, ChaosWorker
 from harness.load.crashes import crash
@@ -57,13 +57,20 @@ class Signals:
                     self._inject(fault)
                 else:
                     self._wait_until_ended(self.jobs)
-            self.failed_workers += shut_down(self.workers)
+            self._shut_down()
         finally:
             for worker in self.workers:
                 worker.close()
 
     def _start_worker(self, kind: str, name: str) -> None:
         self.workers.append(ChaosWorker(self.pool.dsn, kind, name, self.log_folder, HANDLERS))
+
+    def _shut_down(self) -> None:
+        # The last replacement may not have installed its signal handlers yet.
+        began = {one.worker for one in attempts.read(self.log_folder)}
+        self.failed_workers += shut_down(
+            [w for w in self.workers if w.name in began or w.poll() is not None]
+        )
 
     def _produce(self, conn: Connection, rng: random.Random) -> None:
         ((enqueued, live),) = conn.execute(COUNTS)

@@ -48,6 +48,9 @@ def run(options: Namespace) -> Outcome:
         with signals.pool.connect() as conn:
             figures = signal_ledger.figures(conn)
             found = signal_ledger.violations(conn)
+        figures["attempts in child processes"] = sum(
+            one.worker.startswith("children") for one in attempts.read(Path(logs))
+        )
         violations = {label: len(rows) for label, rows in found.items()}
         details = [f"{label}: {row}" for label, rows in found.items() for row in rows[:5]]
         unnamed = attempts.LogAudit(Path(logs), signals.workers).unnamed()
