@@ -100,7 +100,6 @@ class RunSteps(Protocol):
 
     running: set[str]
     permanent: list[BaseException]
-    replayed: list[str]
 
     def connection(self, default: object) -> Any:
         """Return the connection of the step whose function is the caller, or else `default`."""
@@ -159,6 +158,8 @@ class HandlerState:
     counted_parents: set[int] = field(default_factory=set)
     """The jobs for which `child_counts` has shown no unfinished child."""
     restarted_attempts: bool = False
+    replayed: tuple[str, ...] = ()
+    """The steps without `max_attempts` whose recorded failures this run has raised."""
     timed_out: bool = False
     """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
     runs_in: tuple[int, Callable[[], Any] | None] | None = None
@@ -191,10 +192,12 @@ class WorkerContext(NamedTuple):
     log: logging.Logger = log
     shutdown: Shutdown = Shutdown()
     setup: str = ""
-    """A statement, with its semicolon, to run first in the transactions of a job or a step."""
+    """A statement, with its semicolon, that begins the transactions of a job, batch or step."""
     savepoints: Savepoints | None = None
     shares_process: bool = False
     """Whether other handlers can run in this process at the same time."""
+    report_state: Callable[[tuple[int, int], str, object], None] | None = None
+    """In a child process, passes a job's key and a field of its `HandlerState` to the parent."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -249,6 +252,13 @@ def context_of(job: HeldJob) -> WorkerContext:
     if job._context is None:
         raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
     return job._context
+
+
+def set_shared_state(job: HeldJob, name: str, value: object) -> None:
+    """Set a field of `HandlerState` that the parent of a child process needs for the outcome."""
+    setattr(job._state, name, value)
+    if report := context_of(job).report_state:
+        report(job.key, name, value)
 
 
 def open_connection(job: HeldJob) -> Any:

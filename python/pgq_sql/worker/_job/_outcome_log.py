@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import traceback
 from collections.abc import Iterable
 from contextlib import suppress
 
@@ -19,6 +20,7 @@ def log_failures(settlements: Iterable[Settlement]) -> None:
             continue
         # The outcome of a lost job is not the handler's, and that of a sent ack is unknown.
         if one.job.lost or (one.job._claim.may_be_acked and not one.job._claim.is_acked):
+            one.frames = _frames(one)
             continue
         expected = _expected_outcome(one)
         # The job must be settled even if a log handler raises SystemExit.
@@ -92,6 +94,15 @@ def _expected_outcome(settlement: Settlement) -> str:
     return "dead" if is_last or settlement.verb == "dead_letter" else "retried"
 
 
+def _frames(settlement: Settlement) -> str | None:
+    """Omit the exception's messages, which a filter may mask only in a record with `exc_info`."""
+    if settlement.failure and settlement.exception_class:
+        with suppress(BaseException):  # reading source lines can run the application's loaders
+            lines = traceback.format_tb(from_handler(settlement.failure[0]))
+            return "Traceback (most recent call last):\n" + "".join(lines).rstrip()
+    return None
+
+
 def _log_failure(level: int, message: str, settlement: Settlement, reason: str) -> None:
     """Log a message with the handler's exception. A plain `Retry` needs no traceback."""
     job = settlement.job
@@ -101,4 +112,4 @@ def _log_failure(level: int, message: str, settlement: Settlement, reason: str) 
             exc_info = (type(error), error, from_handler(error))
             log_job(level, job, message, reason, exc_info=exc_info, exc_text=text)
             return
-    log_job(level, job, message, reason)
+    log_job(level, job, message, reason, exc_text=settlement.frames)

@@ -69,6 +69,8 @@ class Settlement:
     """Whether a release follows a failure that the handler has recorded."""
     drops_result: bool = False
     """Whether the handler has returned a value after an ack to which it gave no result."""
+    frames: str | None = None
+    """The frames of an exception that is not logged yet. A child sends them without `failure`."""
     failure: tuple[BaseException, Description] | None = None
     """The handler's exception, until it has been logged."""
     in_doubt: bool = False
@@ -115,7 +117,7 @@ def from_exception(
     known: dict[tuple[object, ...], Settlement] = {}
     settlements = []
     for job in jobs:
-        kind = job._claim.outcome, job.group_key is None, job._state.steps
+        kind = job._claim.outcome, job.group_key is None, job._state.steps, job._state.replayed
         if kind not in known:
             known[kind] = _classify_safely(consumer, job, error)
         settlements.append(replace(known[kind], job=job))
@@ -279,7 +281,7 @@ def _failed(
     delay: timedelta | None = None,
 ) -> Settlement:
     text, path, _ = description
-    if job._state.steps is not None and (replayed := job._state.steps.replayed):
+    if replayed := job._state.replayed:
         first, newline, rest = text.partition("\n")
         advice = NOT_CALLED_AGAIN.format(", ".join(map(repr, replayed[:5])))
         text = f"{first}\n{advice}{newline}{rest}"

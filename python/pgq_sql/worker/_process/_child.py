@@ -2,8 +2,8 @@
 
 The child loads the application and sends `ready` or `failed`. For each `call` it sets the flag
 `started`, sends `returned` if the call has a timeout, and sends `finished`. During a call it may
-send `claim` and `progress`, and it sends `waiting` while the handler waits for a result. It
-ends on `exit`.
+send `claim`, `progress` and `state`, and it sends `waiting` while the handler waits for a result.
+It ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
 sends `lost` and `shutdown`, and confirms `claim` and `progress` with `recorded`. Shortly before a
@@ -148,6 +148,12 @@ class Parent:
         if key in self.lost:
             self.send("waiting", blocks_loop)
 
+    def report_state(self, key: tuple[int, int], name: str, value: object) -> None:
+        """Set a field of the job's `HandlerState` in the parent, unless its call has ended."""
+        if key in self.lost:
+            with suppress(OSError):  # the channel is closed in a process that the handler forks
+                self.send("state", key, name, value)
+
     def finish(self, settlements: Sequence[object]) -> None:
         """End the current call."""
         with self._recording:
@@ -214,7 +220,12 @@ class Executor:
         timeout = CallTimeout(Watchdog(), TIMINGS.call_timeout)
         self._make_job = job_factory(
             WorkerContext(
-                client, timeout, parent, shutdown=parent.shutdown, setup=TRANSACTION_SETUP
+                client,
+                timeout,
+                parent,
+                shutdown=parent.shutdown,
+                setup=TRANSACTION_SETUP,
+                report_state=parent.report_state,
             )
         )
         run: Callable[..., object] = operator.call

@@ -60,6 +60,8 @@ class RemoteCall:
             case "progress", key, method, value if key in jobs:
                 getattr(context_of(jobs[key]).progress, method)(jobs[key], value)
                 child.notify("recorded")
+            case "state", key, name, value if key in jobs:
+                setattr(jobs[key]._state, name, value)
             case "waiting", blocks_loop:
                 self._events.waiting(self._call, blocks_loop)
             case "location", key, location if key in jobs:

@@ -32,6 +32,7 @@ settlement_row = attrgetter(
     "pause",
     "is_retry",
     "drops_result",
+    "frames",
 )
 _dump_zone = lru_cache(pickle.dumps)
 _load_zone = lru_cache(pickle.loads)

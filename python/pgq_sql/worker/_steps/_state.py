@@ -55,8 +55,6 @@ class StepState:
     failures: list[RaisedError] = field(default_factory=list)
     branches: list[object] = field(default_factory=list)
     """The caller of each step and wait that has begun, as in `RaisedError.branch`."""
-    replayed: list[str] = field(default_factory=list)
-    """The steps without `max_attempts` whose recorded failures this run has raised."""
     final_failures: int = 0
     """How often this run has raised StepFailed."""
     followed_failures: int = 0

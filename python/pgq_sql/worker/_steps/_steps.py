@@ -24,7 +24,14 @@ from ...errors import (
 )
 from .._job._ack import require_not_waiting
 from .._job._error_text import type_name
-from .._job._held_job import HeldJob, Savepoints, context_of, current_work, lease_lost
+from .._job._held_job import (
+    HeldJob,
+    Savepoints,
+    context_of,
+    current_work,
+    lease_lost,
+    set_shared_state,
+)
 from .._job._outcomes import DeadLetter, JobWaiting, StepFailed, consists_of
 from .._job._sync_and_async import Stopped, resolved
 from .._runtime._log import log_job
@@ -190,7 +197,8 @@ class Steps:
         if record := state.stored.get(record_name(name, number)):
             error = _step_failures.decode(record.text)
             state.failures.append(self._failure(name, error, is_needed=False, is_stored=True))
-            state.replayed.append(name)
+            with state.lock:
+                set_shared_state(self._job, "replayed", (*self._job._state.replayed, name))
             if type(error) is StopIteration and self._calls.blocking:
                 error = Stopped(error)
             try:
@@ -427,7 +435,7 @@ class Steps:
             raise lease_lost(self._job, f"Step {name!r} was not saved.")
         if self._restart_attempts:
             await self._calls.call(conn, "restart_attempts", job_id=job_id, token=token)
-            self._job._state.restarted_attempts = True
+            set_shared_state(self._job, "restarted_attempts", True)
         return stored, outcome == "saved"
 
     async def _record_failures(self, conn: object, failures: Sequence[RaisedError]) -> None:
