@@ -67,14 +67,16 @@ def log_lost_lease(job: HeldJob, is_running: bool) -> None:
         log_job(logging.WARNING, job, "lease lost before the job was settled")
 
 
-def log_unfinished(job: HeldJob) -> None:
+def log_unfinished(job: HeldJob, is_immediate: bool) -> None:
     """Log a job for whose handler a stopping worker no longer waits."""
     message = "the worker stops before the handler has finished"
     if job._claim.is_acked:
         message += "; the job is acked, so the work after the ack is not retried"
     elif job._claim.may_be_acked:
         message += "; if its ack has committed, the work after the ack is not retried"
-    log_job(logging.WARNING, job, message)
+    # Whoever asks for an immediate stop expects interrupted jobs, but not the loss of their work.
+    is_expected = is_immediate and not job._claim.may_be_acked
+    log_job(logging.INFO if is_expected else logging.WARNING, job, message)
 
 
 def log_unsettled(settlement: Settlement) -> None:
