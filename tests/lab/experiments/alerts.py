@@ -66,6 +66,7 @@ select pgq_sql.create_queue('consumed', dead_letter_queue => 'letters');
 select pgq_sql.create_queue(q) from unnest('{full,purged,expiring,unserved,paused}'::text[]) q;
 select pgq_sql.create_queue(q, max_attempts => 10, visibility_timeout => '10 min')
 from unnest('{crashing,hanging,new}'::text[]) q;
+select pgq_sql.create_queue('timeouts', max_attempts => 1000, retry_delay => '0');
 select pgq_sql.create_queue('grouped', visibility_timeout => '10 min',
   options => '{"max_backlog": 2}');
 select pgq_sql.pause_queue('paused'), pgq_sql.enqueue('paused');
@@ -255,6 +256,35 @@ def stall_situations(watch, conn, client):
         cancel_jobs("hanging")
 
 
+def timeout_situation(watch, conn, client):
+    """Fails four jobs as a SQL consumer, so that no scrape sees them between two attempts."""
+    alert = "PgqFailingJobsHoldSlots timeouts"
+    each_job = "select pgq_sql.{} from pgq_sql.jobs where queue = 'timeouts'".format
+    claim = "select pgq_sql.claim('timeouts', 'sql', 4)"
+
+    def time_out():
+        conn.execute(each_job("heartbeat(job_id, token, '10 min')"))
+        time.sleep(5 * SECONDS_PER_MINUTE)
+        with conn.transaction():
+            conn.execute(each_job("retry(job_id, token)"))
+            conn.execute(claim)
+
+    with watch.situation("jobs keep timing out, and run again at once", alert) as fired:
+        client.enqueue_many("timeouts", ["hangs"] * 4)
+        conn.execute(claim)
+        for _ in range(3):
+            watch.firing(set())
+            time_out()
+        fired()
+        for _ in range(2):
+            time_out()
+            watch.missed += {alert} - watch.firing({alert})
+        client.pause_queue("timeouts")
+        time_out()
+        conn.execute(each_job("suspend(job_id)"))
+        client.resume_queue("timeouts")
+
+
 @contextmanager
 def exported_cluster(server, port):
     """Yields a router with shards, and serves its metrics on the port."""
@@ -319,7 +349,9 @@ def run(options):
         time.sleep(max(0, died + 11 * SECONDS_PER_MINUTE - time.monotonic()))
         wait_until(lambda: not watch.firing(), TIMEOUT, message="silence after the setup")
         role = roles["shop_worker"][0]
-        stall_situations(watch, conn, stack.enter_context(Client(dsn)))
+        client = stack.enter_context(Client(dsn))
+        timeout_situation(watch, conn, client)
+        stall_situations(watch, conn, client)
         situations(watch, conn, worker, role)
         log = (folder / "worker").read_text()
         misreported = "database unavailable" in log or "lacks the observer capability" not in log

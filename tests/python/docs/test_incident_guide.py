@@ -1,21 +1,47 @@
 """Runs commands of incidents.md on a queue with the settings of production.md."""
 
+import os
 import re
+import subprocess
+import sys
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
-from support.commands.cli import pgq
+from support.commands.cli import pgq, pgq_json
 from support.pages import set_clock
+from support.postgres.servers import wait_until
+from support.worker.workers import PROGRAM_TIMEOUT, states
 
 GUIDES = Path(__file__).parents[3] / "docs/howto"
 WINDOW = "select shortest from pgq_sql.retry_window('mails')"
+APP = """
+import os, time
+from datetime import timedelta
+from pgq_sql import Client
+from pgq_sql.tasks import Tasks
+
+tasks = Tasks(Client())
+
+@tasks.task(queue="mails", timeout=timedelta(seconds=1.1))
+def call_webhook() -> None:
+    time.sleep(0 if os.path.exists("fixed") else 600)
+
+@tasks.task(queue="mails")
+def send_receipt() -> None: ...
+
+worker = tasks.worker(processes=1, report_interval=timedelta(seconds=1))
+"""
+
+
+def commands_of(heading):
+    section = (GUIDES / "incidents.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    return [command.split() for command in re.findall(r"(?m)^\$ pgq (.+)", section)]
 
 
 def run_section(database, heading):
-    section = (GUIDES / "incidents.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
-    commands = re.findall(r"(?m)^\$ pgq (.+)", section)
-    return "".join(pgq(database, *command.split()).out for command in commands)
+    return "".join(pgq(database, *command).out for command in commands_of(heading))
 
 
 @pytest.fixture
@@ -43,3 +69,38 @@ def test_the_database_is_down(database, dead):
     output = run_section(database, "The database is down")
     assert "outage" in output
     assert "unrelated" not in output
+
+
+@pytest.fixture
+def process_worker(client, database, tmp_path):
+    """Runs APP, with no backoff so that the test is quick."""
+    client.create_queue("mails", max_attempts=100, retry_delay=timedelta(0))
+    (tmp_path / "app.py").write_text(APP)
+    command = [sys.executable, "-m", "pgq_sql", "worker", "app:worker"]
+    with subprocess.Popen(command, cwd=tmp_path, env=os.environ | {"PGQ_DSN": database}) as worker:
+        yield
+        worker.terminate()
+
+
+@pytest.mark.usefixtures("process_worker")
+def test_jobs_keep_timing_out(client, conn, database, tmp_path):
+    def is_reported():
+        return any(one.finding == "failing jobs hold slots" for one in client.doctor())
+
+    pause, running, suspend, resume, suspended, resume_jobs = commands_of("Jobs keep timing out")
+    client.enqueue("mails", {}, headers={"task": "call_webhook"})
+    wait_until(lambda: states(conn)[0][1] > 3 and is_reported(), PROGRAM_TIMEOUT)
+
+    pgq(database, *pause)
+    client.enqueue("mails", {}, headers={"task": "send_receipt"})
+    wait_until(lambda: not pgq_json(database, *running), PROGRAM_TIMEOUT)
+    pgq(database, *suspend)
+    pgq(database, *resume)
+    wait_until(lambda: [state for state, _ in states(conn)] == ["suspended"], PROGRAM_TIMEOUT)
+    assert not is_reported()
+    assert "TimeoutError" in pgq(database, *suspended).out
+
+    (tmp_path / "fixed").touch()
+    pgq(database, *resume_jobs)
+    wait_until(lambda: not states(conn), PROGRAM_TIMEOUT)
+    assert client.queue_stats("mails").dead == 0

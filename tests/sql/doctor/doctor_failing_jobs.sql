@@ -12,7 +12,8 @@ $$;
 create function pg_temp.found() returns boolean language sql as $$
   select s.duration > '0' from stall_metrics() s
   where s.kind = 'failing'
-    and (s.duration > '0') = exists (select from doctor() where finding = 'failing jobs hold slots')
+    and (s.duration > '0') = exists (
+      select from _stall_findings() where finding = 'failing jobs hold slots')
 $$;
 create function pg_temp.fresh(lease interval default '30 s') returns void language sql as $$
   select drop_queue(q.name, force => true) from queue q where q.current;
