@@ -26,6 +26,7 @@ NAMES = (
     "histories",
     "tenants",
     "signals",
+    "parity",
     "sequences",
     "models",
     "mutants",

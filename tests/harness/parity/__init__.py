@@ -1,0 +1,1 @@
+"""Runs one program in each kind of worker, and compares the results."""
