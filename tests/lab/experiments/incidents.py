@@ -1,7 +1,7 @@
 """Stages ordinary incidents against the settings that the README and the guides print.
 
 The experiment reads the settings of the queue, the task and the worker from each page, and runs its
-own task with them in real workers. No operator intervenes.
+own task with them in real workers. An operator intervenes only where a table says so.
 
 | Incident | Required outcome | Pages |
 |---|---|---|
@@ -15,8 +15,23 @@ own task with them in real workers. No operator intervenes.
 | A release removes a schedule | The schedule is deleted | FastAPI, Celery, production |
 | A job hangs in every attempt | It ends, and a later job runs | FastAPI, production |
 
-To save time, the experiment skips the delays of retries, shortens timeouts and the leases of killed
-workers, and starts one child process instead of four.
+The following incidents concern child processes. They run with the commands of the README, the
+Django guide and the production guide. The README's worker gets the production guide's role setting.
+
+| Incident | Required outcome |
+|---|---|
+| The database refuses connections for 40 s | The job is named, counted as `lost`, and succeeds |
+| Three killed attempts have waited for a lock | None of their updates commits |
+| A job keeps timing out | `doctor` warns during and between attempts |
+| An operator then follows the guide to incidents | Another job runs, and the first succeeds later |
+| A task times out, or has a segmentation fault | The log names the function that was running |
+| A new child hangs in its import | The worker warns, and `/readyz` fails until that child starts |
+| A shutdown stops a task after its ack | The log names the job, and announces no second run |
+| The metrics directory is missing | A task with `timed` succeeds in its first attempt |
+| An operator's cancel kills a child | Ten earlier tasks that flush their buffer lose no message |
+
+To save time, the experiment skips most retry delays, shortens timeouts and the leases of killed
+workers, and starts one child process instead of four. It adds `--health-port` to probe `/readyz`.
 """
 
 import sys
@@ -26,6 +41,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lab.environment import describe, open_server
 from lab.records import Outcome
 from lab.week.incidents import INCIDENTS
+from lab.week.kills import KILLS
 from lab.week.setups import read_setups
 from lab.week.stage import Stage
 from support.install.releases import tree
@@ -37,33 +53,39 @@ STAGES_AT_A_TIME = 4
 def add_options(add):
     add("--manual", help="read the pages of a release, such as 0.7")
     add("--pages", nargs="+", help="names of set-ups, such as README")
+    add("--incidents", nargs="+", choices=INCIDENTS | KILLS, metavar="NAME", help="such as history")
 
 
 def run(options):
     setups = read_setups(tree(options.manual) if options.manual else ROOT)
-    setups = {name: setups[name] for name in options.pages or setups}
-    trials = [(name, one) for name, setup in setups.items() for one in setup.incidents]
+    chosen = options.incidents or INCIDENTS | KILLS
+    pages = {
+        name: [one for one in setups[name].incidents if one in chosen]
+        for name in options.pages or setups
+    }
+    trials = [(name, one) for name, incidents in pages.items() for one in incidents]
     setting_up = threading.Lock()
 
     def survives(trial):
         page, incident = trial
         with server.database(template, prefix="lab") as name:
             with setting_up:  # the page's commands run in this process
-                stage = Stage(setups[page], server.dsn(name, server.owner))
+                stage = Stage(setups[page], server, name)
             with stage:
                 try:
-                    return INCIDENTS[incident](stage)
-                except AssertionError as error:  # the page's set-up runs no job at all
+                    assert (INCIDENTS | KILLS)[incident](stage), stage.output()
+                except AssertionError as error:
                     print(f"{page}, {incident}: {error}", file=sys.__stdout__)
                     return False
+        return True
 
     with open_server(options.pg) as server, server.database(prefix="lab") as template:
         install(server.dsn(template, server.owner))
         with ThreadPoolExecutor(STAGES_AT_A_TIME) as pool:
             results = dict(zip(trials, pool.map(survives, trials), strict=True))
         figures = {
-            name: f"{sum(results[name, one] for one in setup.incidents)} of {len(setup.incidents)}"
-            for name, setup in setups.items()
+            name: f"{sum(results[name, one] for one in incidents)} of {len(incidents)}"
+            for name, incidents in pages.items()
         }
         failed = [": ".join(trial) for trial in trials if not results[trial]]
         return Outcome(describe(server), figures, {"incidents failed": len(failed)}, failed)

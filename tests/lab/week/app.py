@@ -1,12 +1,18 @@
 """The application of each incident. The file release.pickle holds the page's settings."""
 
 import asyncio
+import atexit
+import ctypes
 import os
 import pickle
+import resource
 import signal
 import time
 from datetime import timedelta
 from pathlib import Path
+from pkgutil import resolve_name
+
+import psycopg
 
 from pgq_sql import AsyncClient, Client
 from pgq_sql.tasks import Tasks, current_job
@@ -15,9 +21,14 @@ release = pickle.loads(Path("release.pickle").read_bytes())
 
 if release["django"] is None:
     client = AsyncClient() if release["is_async"] else Client()
-    tasks = Tasks(client, application=release["application"])
+    middleware = list(map(resolve_name, release["middleware"]))
+    tasks = Tasks(client, application=release["application"], middleware=middleware)
 else:
-    from pgq_sql.django import tasks
+    from django.db import connection, transaction
+
+    from pgq_sql.django import atomic_ack, tasks
+
+buffer = []
 
 
 def note(event):
@@ -30,18 +41,73 @@ def call_service():
         raise ConnectionError("the service is down")
 
 
+def ask_supplier():
+    while not Path("repaired").exists():
+        time.sleep(0.2)
+
+
+def decode_image():
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    ctypes.string_at(0)
+
+
+def count_sale():
+    """Write on the application's own connection, outside the job's transaction."""
+    update = "update sales set n = n + 1"
+    if release["django"] is None:
+        with psycopg.connect(os.environ["PGQ_DSN"], autocommit=True) as conn:
+            conn.execute(update)
+    else:
+        connection.cursor().execute(update)
+
+
+def hang_after_ack():
+    if release["django"] is None:
+        with current_job().transaction():
+            pass
+        ask_supplier()
+    else:
+        atomic_ack(lambda: transaction.on_commit(ask_supplier))()
+
+
+def block_imports():
+    Path("imports_hang").touch()
+    ask_supplier()
+
+
+@atexit.register
+def flush():
+    while buffer:
+        note(buffer.pop())
+
+
+def send():
+    buffer.append("sent")
+    if release["flushes"]:
+        flush()
+
+
+ACTIONS = {
+    "call": call_service,
+    "step": lambda: current_job().step("ship", call_service, max_attempts=release["step_attempts"]),
+    "crash": lambda: os.kill(os.getpid(), signal.SIGKILL),
+    "ask": ask_supplier,
+    "decode": decode_image,
+    "update": count_sale,
+    "ack": hang_after_ack,
+    "block_imports": block_imports,
+    "send": send,
+}
+
+
 def must_wait(kind):
     hangs = kind == "hang" or (kind == "hang_once" and current_job().attempt == 1)
     return hangs or (kind == "long" and not Path("repaired").exists())
 
 
 def finish(kind):
-    if kind == "call":
-        call_service()
-    elif kind == "step":
-        current_job().step("ship", call_service, max_attempts=release["step_attempts"])
-    elif kind == "crash":
-        os.kill(os.getpid(), signal.SIGKILL)
+    if kind in ACTIONS:
+        ACTIONS[kind]()
     note(f"done_{kind}")
 
 
@@ -70,3 +136,7 @@ else:
 
 for name in release["schedules"]:
     tasks.schedule(work.prepare(name), every=timedelta(seconds=1), name=name)
+
+if Path("imports_hang").exists():
+    note("import_hangs")
+    ask_supplier()

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 
+from lab.week.kills import KILLS
 from support.pages import code, queue_statements, text_of
 
 QUEUE = ("outage", "outage in a step", "crashing job", "history", "missing queue")
@@ -32,6 +33,11 @@ class Setup:
     is_celery: bool = False
     django: dict | None = None
     """The setting PGQ."""
+    role_settings: list[str] = field(default_factory=list)
+    """The settings of the worker's role, as `name = value`."""
+    flushes: bool = False
+    """Whether the guide to child processes tells a task to flush its buffers."""
+    incident_guide: str | None = None
 
 
 def read_setups(root):
@@ -39,13 +45,13 @@ def read_setups(root):
     steps = re.search(r"max_attempts=(\d+)", text_of(f"{root}/docs/howto/steps.md"))
     read = partial(_read, root, int(steps[1]))
 
-    production = read("docs/howto/production.md", ALL)
+    production = _with_kills(root, read("docs/howto/production.md", ALL), "production.md")
     command = re.search(r"(?ms)^CMD (.*?\])", code(production.page, "dockerfile"))[1]
-    django = read("docs/howto/django.md#Start", WORKER)
+    django = _with_kills(root, read("docs/howto/django.md#Start", WORKER), "django-deploy.md")
     settings = re.search(r"(?s)# settings.py(.*?)```", text_of(django.page))[1]
     exec(settings, names := {"INSTALLED_APPS": []})
     return {
-        "README": read("README.md", WORKER),
+        "README": _with_kills(root, read("README.md", WORKER), "production.md"),
         "Python tutorial": read("docs/start/python.md", WORKER),
         "SQL tutorial": read("docs/start/sql.md", QUEUE),
         "Alembic": read("docs/howto/alembic.md", QUEUE),
@@ -75,6 +81,19 @@ def _read(root, step_attempts, path, incidents):
         step_attempts,
         _worker_flags(text),
         application and application[1],
+    )
+
+
+def _with_kills(root, setup, guide):
+    """Add the incidents of child processes. `guide` is the page that sets up the worker's role."""
+    guides = f"{root}/docs/howto"
+    remedy = re.search("Flush.* before the task returns", text_of(f"{guides}/processes.md"))
+    return replace(
+        setup,
+        incidents=(*setup.incidents, *KILLS),
+        role_settings=re.findall(r"alter role \w+ set (\w+ = '\w+')", text_of(f"{guides}/{guide}")),
+        flushes=bool(remedy),
+        incident_guide=f"{guides}/incidents.md",
     )
 
 

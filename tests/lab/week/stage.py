@@ -2,18 +2,21 @@
 
 import os
 import pickle
+import re
+import shlex
 import shutil
 import tempfile
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 
 import psycopg
 
 from support.commands.forked import start_module
 from support.integrations.django_project import Project
-from support.pages import create_queues, queue_statements
+from support.pages import create_queues, queue_statements, session
 
 TIMEOUT = 300
 LOCAL_VALUES = {
@@ -25,9 +28,11 @@ LOCAL_VALUES = {
 
 
 class Stage(ExitStack):
-    def __init__(self, setup, dsn):
+    def __init__(self, setup, server, database):
         super().__init__()
-        self.setup, self._dsn = setup, dsn
+        self.setup, self._server, self._database = setup, server, database
+        self.dsn = dsn = server.dsn(database, server.owner)
+        self.environment = os.environ | {"PGQ_DSN": dsn}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self._conn = self.enter_context(psycopg.connect(dsn, autocommit=True))
         self.skipped = 0.0
@@ -36,18 +41,26 @@ class Stage(ExitStack):
         shutil.copy(Path(__file__).with_name("app.py"), self.folder)
         if setup.django is not None:
             setting = {"TASK_MODULES": ["app"], **setup.django}
-            Project(self.folder, dsn).write("settings.py", f"import datetime\nPGQ = {setting}\n")
+            self._project = Project(self.folder, dsn)
+            self._project.write("settings.py", f"import datetime\nPGQ = {setting}\n")
+        for setting in setup.role_settings:  # the stages share the role
+            self.execute(f"alter role current_user in database {database} set {setting}")
         for statement in queue_statements(setup.page):
             self.sql(statement)
         create_queues(setup.page, dsn)
 
-    def deploy(self, schedules=(), timeout=None, **task):
+    def deploy(self, schedules=(), timeout=None, middleware=(), **task):
         """Release the application. `timeout` shortens the page's timeout, if it has one."""
         if timeout and "timeout" in self.setup.task:
             task["timeout"] = timeout
-        release = asdict(self.setup) | {"task": self.setup.task | task, "schedules": schedules}
+        release = asdict(self.setup) | {
+            "task": self.setup.task | task,
+            "schedules": schedules,
+            "middleware": middleware,
+        }
         (self.folder / "release.pickle").write_bytes(pickle.dumps(release))
         if self.setup.django is not None:
+            self._project.write("settings.py", f"PGQ['MIDDLEWARE'] = {list(middleware)}\n")
             assert self._run(self.folder / "manage.py", "migrate"), self.output()
 
     def enqueue(self, *kinds):
@@ -64,6 +77,22 @@ class Stage(ExitStack):
             return self._start("pgq_sql", "worker", "app:tasks", *flags, *more)
         return self._start(self.folder / "manage.py", "pgq", "worker", *flags, *more)
 
+    def stop(self, worker):
+        worker.terminate()
+        worker.join(TIMEOUT)
+        assert worker.exitcode == 0, self.output()
+
+    @contextmanager
+    def database_down(self):
+        """End the application's sessions, and refuse new ones. Other stages use the same server."""
+        self._server.execute(f"alter database {self._database} allow_connections false")
+        self.sql(
+            "select pg_terminate_backend(pid) from pg_stat_activity where usename = current_user"
+            " and datname = current_database() and pid <> pg_backend_pid()"
+        )
+        yield
+        self._server.execute(f"alter database {self._database} allow_connections true")
+
     def repair(self):
         """End the outage, and let long jobs finish."""
         (self.folder / "repaired").touch()
@@ -75,19 +104,30 @@ class Stage(ExitStack):
         )
         self.sql("select pgq_sql.sweep_queue(queue) from pgq_sql.queues")
 
-    def until(self, condition, seconds=TIMEOUT):
-        """Return whether the condition comes true in time. Retries run without their delays."""
+    def remedy(self, heading):
+        """Return a function for each command in that section of the guide to incidents."""
+
+        def run(command):
+            words = shlex.split(command.replace("mails", self.setup.task.get("queue", "default")))
+            assert self._run("pgq_sql", *words[1:]), self.output()
+
+        return [
+            partial(run, command)
+            for command, _ in session(f"{self.setup.incident_guide}#{heading}")
+        ]
+
+    def wait(self, condition, seconds=TIMEOUT):
+        """Return whether the condition comes true in time."""
         deadline = time.monotonic() + seconds
         while not condition():
             if time.monotonic() > deadline:
                 return False
-            for delay, _ in self.sql(
-                "select date_part('epoch', run_at - now()), pgq_sql.promote(job_id)"
-                " from pgq_sql.jobs where state = 'scheduled'"
-            ):
-                self.skipped += delay
             time.sleep(0.2)
         return True
+
+    def until(self, condition, seconds=TIMEOUT):
+        """Like `wait`, but retries run without their delays."""
+        return self.wait(lambda: condition() or self._skip_delays(), seconds)
 
     def count(self, event):
         return (self.folder / "events").read_text().split().count(event)
@@ -95,15 +135,38 @@ class Stage(ExitStack):
     def is_empty(self):
         return not self.sql("select from pgq_sql.jobs")
 
+    def warnings(self):
+        rows = self.sql("select finding from pgq_sql.doctor() where severity = 'warning'")
+        return [finding for (finding,) in rows]
+
+    def job_id(self, kind):
+        query = f"select job_id from pgq_sql.all_jobs where payload ->> 'kind' = '{kind}'"
+        return self.sql(query)[0][0]
+
+    def records_of(self, kind, level="WARNING"):
+        """Return the messages that workers have logged about the job."""
+        prefix = rf"{level}.* job {self.job_id(kind)} in queue \S+: "
+        return re.findall(f"{prefix}(.*)", self.output())
+
+    def execute(self, statement):
+        return self._conn.execute(statement)
+
     def sql(self, query):
-        return self._conn.execute(query).fetchall()
+        return self.execute(query).fetchall()
 
     def output(self):
-        return "".join(path.read_text() for path in self.folder.glob("*/stderr"))
+        return "".join(path.read_text() for path in self.folder.glob("*/std*"))
+
+    def _skip_delays(self):
+        for delay, _ in self.sql(
+            "select date_part('epoch', run_at - now()), pgq_sql.promote(job_id)"
+            " from pgq_sql.jobs where state = 'scheduled'"
+        ):
+            self.skipped += delay
 
     def _start(self, module, *arguments):
-        streams, env = tempfile.mkdtemp(dir=self.folder), os.environ | {"PGQ_DSN": self._dsn}
-        started = start_module(module, arguments, streams, cwd=self.folder, env=env)
+        streams = tempfile.mkdtemp(dir=self.folder)
+        started = start_module(module, arguments, streams, cwd=self.folder, env=self.environment)
         return self.enter_context(started)
 
     def _run(self, module, *arguments):
