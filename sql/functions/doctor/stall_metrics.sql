@@ -53,8 +53,7 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
-* `failing`: `failing jobs hold slots`. The longest time since such a job first failed. Schema
-  releases before 0009 lack this kind.
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
 * `group`: `backlog behind group`. The time for which the first job has been due.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
