@@ -51,6 +51,12 @@ def logs(job):
     logging.getLogger("app").info("job %s", "ran", extra={"lock": threading.Lock()})
 
 
+def log_and_die(job):
+    for n in range(job.payload):
+        logging.getLogger("app").warning("line %d", n)
+    sigkill(job)
+
+
 def transaction(job):
     with job.transaction() as conn:
         conn.execute("insert into effects values (%s)", [len(job.child_results())])

@@ -20,7 +20,7 @@ from typing import Any, TypeAlias
 Values: TypeAlias = dict[str, Any]
 """The attributes of a record, as JSON values."""
 
-_SCALARS = (str, int, float, bool, type(None))
+_SCALARS = frozenset({str, int, float, bool, type(None)})
 _MESSAGE = ("msg", "args", "message")
 _TEXTS = ("msg", "exc_text", "stack_info")
 _WORD = re.compile(r"[^\W_]+")
@@ -34,7 +34,7 @@ def values_of(record: logging.LogRecord) -> Values:
         values["exc_text"] = logging.Formatter().formatException(record.exc_info)
     # structlog passes a dictionary to its formatter, and error trackers group by the template.
     args = record.args or ()
-    is_plain = isinstance(args, tuple) and all(type(one) in _SCALARS for one in args)
+    is_plain = isinstance(args, tuple) and _SCALARS.issuperset(map(type, args))
     if not (is_plain and isinstance(record.msg, str | dict)):
         values |= {"msg": values["message"], "args": None}
     return _copy(values)
@@ -42,9 +42,7 @@ def values_of(record: logging.LogRecord) -> Values:
 
 def record_of(values: Values) -> logging.LogRecord:
     """Return a record that shares no object with `values`."""
-    record = logging.makeLogRecord(_copy(values))
-    record.args = tuple(record.args or ())
-    return record
+    return logging.makeLogRecord(_copy(values))
 
 
 def filtered(apply: Callable[[Any], object], record: logging.LogRecord) -> logging.LogRecord | None:
@@ -64,7 +62,7 @@ def exposed_to(filters: Iterable[Any], values: Values) -> Values:
 
     Filters written for package 0.2 may rely on that, because it sent whole messages.
     """
-    whole = values | {"msg": values["message"], "args": None}
+    whole = values | {"msg": values["message"], "args": ()}
     for one in filters if values["args"] else ():
         code = getattr(getattr(one, "filter", one), "__code__", None)
         # A trial would disturb other filters, such as one that counts records or drops repeats.
@@ -164,8 +162,6 @@ def filter_in_both(
             return None
     for name in names:
         vars(accepted).update(_part(theirs, name))
-    if "msg" in names:
-        accepted.args = tuple(accepted.args or ())
     if "exc_text" in names and accepted.exc_text:
         accepted.exc_info = None  # a formatter or an integration would take the secret from it
     return accepted
@@ -204,5 +200,10 @@ def _without(values: Values, names: Iterable[str]) -> Values:
 
 
 def _copy(values: Values) -> Values:
-    copy: Values = json.loads(json.dumps(values, default=str, skipkeys=True))
+    """Return a deep copy of JSON values. Most records have only values that cannot be changed."""
+    copy = values | {"args": None}
+    is_flat = _SCALARS.issuperset(map(type, copy.values())) and set(map(type, copy)) == {str}
+    if not is_flat:
+        copy = json.loads(json.dumps(copy, default=str, skipkeys=True))
+    copy["args"] = tuple(values.get("args") or ())  # `values_of` keeps only scalar arguments
     return copy
