@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from ..worker import BatchConsumer, Consumer
-from ..worker._internal import AsyncWorker, Worker, log, set_queue_shares
+from ..worker import AsyncWorker, BatchConsumer, Consumer, Worker
+from ..worker._internal import log, set_queue_shares
 from ..worker._job._consumers import AnyConsumer
 from ._task import AnyTask
 

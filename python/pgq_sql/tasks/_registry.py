@@ -350,7 +350,7 @@ class Tasks(_Registry[S]):
         warning if the consumer sets those, is a `BatchConsumer`, or has a handler that is not one
         of the tasks. Other values are ignored.
         """
-        from ..worker._internal import Worker
+        from ..worker import Worker
 
         handlers = self._handlers(False, queues)
         return self._declaring(Worker(self._clients.sync, handlers, **options), queues)
@@ -359,7 +359,7 @@ class Tasks(_Registry[S]):
         self, queues: Iterable[str] | None = None, **options: Unpack[WorkerOptions]
     ) -> pgq_sql.AsyncWorker:
         """Like `worker`, but return an `AsyncWorker`."""
-        from ..worker._internal import AsyncWorker
+        from ..worker import AsyncWorker
 
         handlers = self._handlers(True, queues)
         return self._declaring(AsyncWorker(self._clients.async_, handlers, **options), queues)

@@ -16,7 +16,7 @@ from ._job._outcomes import (
     Snooze,
     StepFailed,
 )
-from ._options import Schedule
+from ._options import DRAIN_TIMEOUT, POLL_INTERVAL, Schedule
 from ._status import Health, Report
 
 # Producers need only the names above. The others are imported on first use.
@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ._runtime._call_timeout import NoResponse
     from ._worker import (
         CONNECTIONS,
-        DRAIN_TIMEOUT,
-        POLL_INTERVAL,
         AsyncHandlers,
         AsyncWorker,
         Handlers,

@@ -136,6 +136,14 @@ def test_plain_jobs_run_without_the_layers_for_steps_and_processes(database, cli
     assert client.get_job(job.job_id).state == "done"
 
 
+def test_a_child_process_loads_neither_the_loop_nor_the_command_line(database):
+    program = """
+import pgq_sql.__main__, pgq_sql.tasks._handlers, pgq_sql.worker._process._child
+assert "typer" not in sys.modules
+"""
+    assert not {"_core", "_services"} & worker_modules(program, database)
+
+
 def test_the_first_step_loads_its_layer(database, client):
     client.enqueue("q")
     program = THREADS.replace("id}", "lambda job: job.step('s', int)}")

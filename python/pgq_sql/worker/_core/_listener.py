@@ -20,18 +20,13 @@ from ..._db import _fork
 from ..._db._conninfo import Connection
 from ...client._internal import read_committed
 from ...errors import InvalidState, QueueNotFound
+from .._runtime._channels import ENDED_CHANNEL, PROBE_CHANNEL, QUEUES_CHANNEL
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
 from ._access import DatabaseAccess
 from ._poll_policy import NOTIFIED, NOTIFIED_OF_BLOCKED, NOTIFIED_OF_LATER, Reason
 
-PROBE_CHANNEL = "pgq_sql.trial"
-"""The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
-ENDED_CHANNEL = "pgq_ended"
-"""The channel on which the database sends the id of a running job that another session ends."""
-QUEUES_CHANNEL = "pgq_queues"
-"""The channel that reports new queues, and the channels of dropped ones."""
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
 REASONS = {"later": NOTIFIED_OF_LATER, "blocked": NOTIFIED_OF_BLOCKED}

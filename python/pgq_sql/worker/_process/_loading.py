@@ -81,33 +81,45 @@ class _Loaders:
     def _part(self, value: object) -> Loader | None:
         """Return a loader for a part of a copied object, or None to copy the part as well."""
         if issubclass(type(value), Client | AsyncClient) or (
-            id(value) in self._places and not plain_copy(value)
+            id(value) in self._modules and not plain_copy(value) and any(self._places(value))
         ):
             return self.require(value, type(value).__name__)
         return None
 
     def _imports(self, value: object) -> Iterator[Callable[[], object]]:
-        for path, key, _ in self._places.get(id(value), ()):
+        for path, key in self._places(value):
             origin = getattr(_handler_of(value), "__module__", None)
             yield partial(_import, origin, path, self._queues, key, _kind(value))
 
+    def _places(self, value: object) -> Iterator[tuple[str, str]]:
+        """Yield the path and the key of each place where a module has this object."""
+        for source in self._modules.get(id(value), ()):
+            for path, root in _roots(source):
+                members = _members(root, self._queues)
+                yield from ((path, key) for key, member in members.items() if member is value)
+
     @cached_property
-    def _places(self) -> Mapping[int, list[tuple[str, str, object]]]:
-        """The paths and keys of each module-level object, by its id, with the object itself."""
+    def _modules(self) -> Mapping[int, list[str]]:
+        """The references and modules that have each object, by its id.
+
+        An index of the complete paths would add several megabytes to the worker.
+        """
         found = defaultdict(list)
-        for path, root in self._roots():
-            for key, member in _members(root, self._queues).items():
-                found[id(member)].append((path, key, member))
+        for source in (*self._application.references, *sys.modules.copy()):
+            members = (_members(root, self._queues) for _, root in _roots(source))
+            for identity in {id(member) for one in members for member in one.values()}:
+                found[identity].append(source)
         return found
 
-    def _roots(self) -> Iterator[tuple[str, object]]:
-        for path in self._application.references:
-            yield path, _resolve(path)
-        for path, module in sys.modules.copy().items():
-            if issubclass(type(module), ModuleType):
-                # vars() would load a lazily imported module.
-                for name, root in object.__getattribute__(module, "__dict__").copy().items():
-                    yield f"{path}:{name}", root
+
+def _roots(source: str) -> Iterator[tuple[str, object]]:
+    """Yield the path and the object of a reference, or those of each name in a module."""
+    if ":" in source:
+        yield source, _resolve(source)
+    elif issubclass(type(module := sys.modules.get(source)), ModuleType):
+        # vars() would load a lazily imported module.
+        for name, root in object.__getattribute__(module, "__dict__").copy().items():
+            yield f"{source}:{name}", root
 
 
 def _client_recipe(client: Any) -> Callable[[], object]:
