@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import selectors
 import socket
 import threading
 from collections.abc import Iterator
@@ -20,7 +21,6 @@ from .worker._internal import log
 __all__ = ["serve_health"]
 
 _MAX_PORT = 65535
-_SHUTDOWN_CHECK_INTERVAL = 0.1
 
 _sockets: WeakSet[socket.socket] = WeakSet()
 """The listening sockets. A forked child closes them, or it would keep their ports in use."""
@@ -38,28 +38,29 @@ def serve_health(
     """
     if not 0 <= port <= _MAX_PORT:
         raise InvalidArgument(f"port must be between 0 and {_MAX_PORT}, not {port}")
-    with _Server(worker, host, port) as server:
+    stop, stopped = socket.socketpair()
+    with stop, stopped, _Server(worker, host, port) as server:
         _sockets.add(server.socket)
         port = server.server_address[1]
         log.info("serving /livez and /readyz on %s port %d", host, port)
         pid = os.getpid()
-        threading.Thread(
-            target=server.serve_forever,
-            args=(_SHUTDOWN_CHECK_INTERVAL,),
-            name="pgq-health",
-            daemon=True,
-        ).start()
+        thread = threading.Thread(
+            target=server.serve_until, args=(stopped,), name="pgq-health", daemon=True
+        )
+        thread.start()
         try:
             yield port
         finally:
             if os.getpid() == pid:  # a forked child has no thread to wait for
-                server.shutdown()
+                stop.send(b"!")
+                thread.join()
 
 
 class _Server(ThreadingTCPServer):
     """Unlike ThreadingHTTPServer, this supports IPv6 and makes no reverse DNS lookup."""
 
     daemon_threads = True
+    timeout = 0  # of `handle_request`, in case the connection has gone
     request_queue_size = socket.SOMAXCONN
     # On Windows, SO_REUSEADDR allows binding to a port that is in use.
     allow_reuse_address = os.name == "posix"
@@ -70,6 +71,14 @@ class _Server(ThreadingTCPServer):
         if not host:  # bind() would listen on all interfaces
             raise InvalidArgument("host must not be empty")
         super().__init__((host, port), _Request)
+
+    def serve_until(self, stopped: socket.socket) -> None:
+        """Serve until that socket can be read. `serve_forever` would poll for its shutdown."""
+        with selectors.DefaultSelector() as selector:
+            selector.register(self, selectors.EVENT_READ)
+            selector.register(stopped, selectors.EVENT_READ)
+            while stopped not in [key.fileobj for key, _ in selector.select()]:
+                self.handle_request()
 
 
 class _Request(BaseHTTPRequestHandler):

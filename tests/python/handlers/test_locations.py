@@ -111,12 +111,14 @@ def test_a_segmentation_fault(mode, client, caplog, monkeypatch):
 
 
 def finish_late(job):
-    time.sleep(0.3)
+    if job.payload == "late":
+        time.sleep(3.2)
 
 
 @in_runners("processes")
 def test_a_child_that_was_asked_can_still_finish(mode, client, caplog, monkeypatch):
     monkeypatch.setattr("pgq_sql.worker._process._remote_call.LOCATE_BEFORE", 600)
-    client.enqueue_many("q", [1, 2])
-    assert outcomes(mode.run(client, Consumer(finish_late, timeout=60 * SECOND))) == {"acked": 2}
+    client.enqueue_many("q", ["late", "next"])
+    # The parent now asks after half of the timeout.
+    assert outcomes(mode.run(client, Consumer(finish_late, timeout=6 * SECOND))) == {"acked": 2}
     assert "the handler was in" not in caplog.text

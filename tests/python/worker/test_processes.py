@@ -286,12 +286,14 @@ def test_a_signal_to_every_process_drains(client, conn, number):
     assert text.count("INFO app: job ran") == 1
 
 
-@slow
-def test_children_end_with_a_killed_parent(client, conn):
-    client.enqueue("q", "hang")
-    with cli():
-        pids = effects(conn)
-    wait_for_exit(pids)
+def test_an_ack_does_not_wait_for_the_jobs_behind_it(client, conn, monkeypatch):
+    """While prefetched jobs wait, the worker collects settlements, but only for a short time."""
+    force_prefetch(monkeypatch, 10)
+    client.enqueue_many("q", ["pid"] * 3 + ["hang"] + ["pid"] * 20, max_attempts=2)
+    worker = Worker(client, app.HANDLERS, processes=1, drain_timeout=0 * SECOND)
+    with running(worker):
+        effects(conn)
+        wait_until(lambda: worker.report.acked == 3, WAIT_TIMEOUT)
 
 
 def test_the_drain_timeout_kills_the_child_and_releases_its_job(client, conn):

@@ -20,15 +20,19 @@ class Channel:
 
     `multiprocessing.Connection` creates a pickler or a selector in each call, and reads twice for
     each message. That costs more than a short job.
+
+    Data on the socket `wakeups` ends a wait for a message.
     """
 
-    def __init__(self, end: socket.socket) -> None:
+    def __init__(self, end: socket.socket, wakeups: socket.socket | None = None) -> None:
         end.setblocking(True)
         end.set_inheritable(False)
-        self._socket = end
+        self._socket, self._wakeups = end, wakeups
         self._unread = bytearray()
         self._poll = select.poll()
         self._poll.register(end, select.POLLIN)
+        if wakeups is not None:
+            self._poll.register(wakeups, select.POLLIN)
 
     def send(self, *message: object) -> None:
         """Send a message. Only one thread at a time may call this."""
@@ -36,7 +40,7 @@ class Channel:
         self._socket.sendall(_LENGTH.pack(len(data)) + data)
 
     def receive(self, timeout: float | None = None) -> Any:
-        """Return the next message, or None after `timeout` seconds without data.
+        """Return the next message, or None after a wakeup or `timeout` seconds without data.
 
         Raise EOFError if the other end is closed.
         """
@@ -54,15 +58,24 @@ class Channel:
         self._socket.close()
 
     def _fill(self, size: int, timeout: float | None) -> bool:
-        """Read until `size` bytes are unread. Return False after `timeout` seconds without data."""
+        """Read until `size` bytes are unread. Return False if a wait ends without data."""
         while len(self._unread) < size:
-            if timeout is not None and not self._poll.poll(timeout * 1000):
+            if (timeout is not None or self._wakeups) and not self._wait(timeout):
                 return False
             data = self._socket.recv(_READ_SIZE)
             if not data:
                 raise EOFError
             self._unread += data
         return True
+
+    def _wait(self, timeout: float | None) -> bool:
+        """Return whether the socket can be read. In that case, a wakeup stays pending."""
+        ready = dict(self._poll.poll(None if timeout is None else max(timeout, 0) * 1000))
+        if self._socket.fileno() in ready:
+            return True
+        if ready and self._wakeups:
+            self._wakeups.recv(_READ_SIZE)
+        return False
 
 
 def unnamed_file() -> IO[bytes]:

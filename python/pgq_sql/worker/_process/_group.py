@@ -17,18 +17,18 @@ from typing import Any
 from .._runtime._failures import Fail, new_thread
 from ._channel import Channel, SharedFlag, unnamed_file
 from ._logs import serve_logs
+from ._monitor import start_monitor
 from ._stack_dump import dump_signal, read_location
 
-# The monitor is a process, because a thread of the child cannot run while a handler holds the GIL.
-MONITOR = """\
-import os, time
-while os.getppid() == {parent}: time.sleep(0.2)
-os.killpg(0, 9)"""
+# The imports create no garbage, so collections would only delay the start.
 CHILD = """\
-import sys; sys.path[:] = sys.argv[1:]
-from {package}._child import main; main(*{descriptors})"""
-CHECK_INTERVAL = 0.1
-"""Seconds between checks of a child and of `job.lost`."""
+import gc, sys; sys.path[:] = sys.argv[1:]
+collects = gc.isenabled(); gc.disable()
+from {package}._child import main
+if collects: gc.enable()
+main(*{descriptors})"""
+CHECK_INTERVAL = 1.0
+"""Seconds between checks for the end of a busy child whose socket another process holds open."""
 EXIT_TIMEOUT = 10.0
 """Seconds that a child gets for its threads and exit handlers."""
 ORPHAN_TIMEOUT = 1.0
@@ -56,15 +56,14 @@ class ProcessGroup:
             flag_file = stack.enter_context(SharedFlag.new_file())
             dump_file = stack.enter_context(unnamed_file())
             stack.callback(self._read_dump, dump_file.fileno())
-            self._calls, self._notices = Channel(calls), Channel(notices)
+            self._waker, wakeups = map(stack.enter_context, socket.socketpair())
+            self._waker.setblocking(False)
+            self._calls, self._notices = Channel(calls, wakeups), Channel(notices)
             self.started = SharedFlag(flag_file.fileno())
             """Set by the child when it starts a call."""
             theirs = their_calls, their_notices, their_logs, flag_file
             descriptors = [one.fileno() for one in (*theirs, dump_file)]
-            code = MONITOR.format(parent=os.getpid())
-            self._monitor = stack.enter_context(
-                Popen([sys.executable, "-I", "-S", "-c", code], process_group=0)  # noqa: S603
-            )
+            self._monitor = stack.enter_context(start_monitor())
             stack.callback(self._kill_remaining)
             command = spawn.get_command_line()  # includes the interpreter's options
             code = CHILD.format(package=__package__, descriptors=descriptors)
@@ -97,8 +96,11 @@ class ProcessGroup:
         with suppress(OSError):
             self._notices.send(*message)
 
-    def receive(self, timeout: float) -> Any:
-        """Return the next message, or None after `timeout`. Raise EOFError if the child ended."""
+    def receive(self, timeout: float | None) -> Any:
+        """Return the next message, or None after `timeout` or `wake`.
+
+        Raise EOFError if the child has ended.
+        """
         try:
             message = self._calls.receive(timeout)
             # Another process may have inherited the child's end of the socket.
@@ -110,11 +112,18 @@ class ProcessGroup:
             pass
         raise EOFError
 
+    def wake(self) -> None:
+        """Make the current or the next `receive` return. Any thread can call this."""
+        with self._lock:
+            if not self.killed:  # otherwise `close` may be closing the socket
+                self._wake()
+
     def kill(self, *, dump_stack: bool = False) -> None:
         """Kill the group, unless that has been done. Any thread can call this."""
         with self._lock:
             if not self.killed:
                 self._signal(dump_signal() if dump_stack else signal.SIGKILL)
+                self._wake()
 
     def wait(self, timeout: float) -> bool:
         """Wait up to `timeout` for the child, and return whether it has ended."""
@@ -133,6 +142,10 @@ class ProcessGroup:
             return f"exited with status {status}"
         names = {one.value: one.name for one in signal.Signals}
         return f"was killed by {names.get(-status, f'signal {-status}')}"
+
+    def _wake(self) -> None:
+        with suppress(BlockingIOError):  # earlier wakeups are unread
+            self._waker.send(b"!")
 
     def _kill_remaining(self) -> None:
         """Send SIGKILL even after `kill`, because a process can ignore the signal for a dump."""

@@ -12,8 +12,10 @@ from .._runners._call import HandlerCall, RunnerEvents
 from ._group import CHECK_INTERVAL, EXIT_TIMEOUT, ProcessGroup
 from ._rows import to_row
 
-LOCATE_BEFORE = 3 * CHECK_INTERVAL
+LOCATE_BEFORE = 0.3
 """Seconds before a timeout at which to ask for the location, so that the kill need not wait."""
+START_CHECK_INTERVAL = 0.05
+"""Seconds between checks whether a child has started a call of which a job is already lost."""
 DUMP_TIMEOUT = 1.0
 """Seconds that a killed child gets to write its stack."""
 
@@ -26,7 +28,10 @@ class RemoteCall:
         self._jobs = {job.key: job for job in call.jobs}
         self._held = set(self._jobs)
         """The jobs that the child does not know to be lost."""
-        self._knows_shutdown = self._was_asked = False
+        self._knows_shutdown = False
+        self._began = time.monotonic()
+        self._asked_for = -math.inf
+        """The limit before which the child was last asked for its location."""
         self._location = ""
         child.started.set(False)
 
@@ -35,13 +40,12 @@ class RemoteCall:
         child, call = self._child, self._call
         try:
             child.send("call", [to_row(job) for job in call.jobs], call.deadline != math.inf)
-            while (settlements := self._receive()) is None:
-                self._report_lost_jobs()
+            while not child.killed:
                 self._report_shutdown()
-                self._ask_for_location()
-                if child.killed:
-                    return self._after_kill()
-            return settlements
+                timeout = min(self._report_lost_jobs(), self._ask_for_location(), CHECK_INTERVAL)
+                if (settlements := self._receive(timeout)) is not None:
+                    return settlements
+            return self._after_kill()
         except EOFError:
             return self._after_kill() if child.killed else self._after_crash()
 
@@ -50,10 +54,10 @@ class RemoteCall:
         # A child cannot answer while its handler holds the GIL.
         self._child.kill(dump_stack=self._call.is_out_of_time and not self._location)
 
-    def _receive(self) -> list[Settlement] | None:
-        """Handle the next message, if one arrives soon. Return the settlements of the last."""
+    def _receive(self, timeout: float) -> list[Settlement] | None:
+        """Handle the next message, if one arrives in time. Return the settlements of the last."""
         child, jobs = self._child, self._jobs
-        match child.receive(CHECK_INTERVAL):
+        match child.receive(timeout):
             case "claim", key, event if key in jobs:
                 jobs[key]._claim.apply(event)
                 child.notify("recorded")
@@ -72,15 +76,19 @@ class RemoteCall:
                 return [Settlement(jobs[key], *rest) for key, *rest in rows]
         return None
 
-    def _report_lost_jobs(self) -> None:
-        if lost := {key for key in self._held if self._jobs[key].lost}:
-            if lost == self._held:
-                # The worker may have cancelled the call before it had an executor.
-                self.kill()
+    def _report_lost_jobs(self) -> float:
+        """Return the seconds after which to call this again, even without a wakeup."""
+        lost = {key for key in self._held if self._jobs[key].lost}
+        if lost == self._held:
+            # The worker may have cancelled the call before it had an executor.
+            self.kill()
+        elif lost and not self._child.started:
             # The child would ignore the keys of a call that it has not read yet.
-            elif self._child.started:
-                self._held -= lost
-                self._child.notify("lost", lost)
+            return START_CHECK_INTERVAL
+        elif lost:
+            self._held -= lost
+            self._child.notify("lost", lost)
+        return math.inf
 
     def _report_shutdown(self) -> None:
         shutdown = context_of(self._call.jobs[0]).shutdown
@@ -88,13 +96,20 @@ class RemoteCall:
             self._knows_shutdown, now = True, time.monotonic()
             self._child.notify("shutdown", shutdown.starts_at - now, shutdown.ends_at - now)
 
-    def _ask_for_location(self) -> None:
-        claims = (job._claim for job in self._call.jobs)
-        overdue_at = max(one.expires_at if one.is_final else math.inf for one in claims)
-        time_left = min(self._call.deadline, overdue_at) - time.monotonic()
-        if time_left < LOCATE_BEFORE and not self._was_asked:
-            self._was_asked = True
-            self._child.notify("locate")
+    def _ask_for_location(self) -> float:
+        """Ask shortly before each time limit of the call. Return the seconds until then."""
+        now = time.monotonic()
+        # A lease comes close to its end only at `max_run_time`, or if renewals fail.
+        leases_end = max(job._claim.expires_at for job in self._call.jobs)
+        limits = [one for one in (self._call.deadline, leases_end) if one > self._asked_for]
+        limit = min(limits, default=math.inf)
+        # Before a very short limit, the handler first needs time to start.
+        ask_at = max(limit - LOCATE_BEFORE, (self._began + limit) / 2)
+        if now < ask_at:
+            return ask_at - now
+        self._asked_for, self._location = limit, ""
+        self._child.notify("locate")
+        return 0
 
     def _after_kill(self) -> list[Settlement]:
         call = self._call

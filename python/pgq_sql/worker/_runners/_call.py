@@ -103,6 +103,9 @@ class Runner(Protocol):
     def wake(self, count: int) -> None:
         """Start up to `count` additional waiting calls."""
 
+    def inform_handlers(self) -> None:
+        """Pass on to running handlers that jobs are lost, or that the drain has begun."""
+
     def cancel(self, call: HandlerCall) -> None:
         """Stop the call's handler if it is running and can be stopped."""
 

@@ -55,6 +55,9 @@ class AsyncRunner:
     def wake(self, count: int) -> None:
         self._call_in_loop(self._start_tasks, count)
 
+    def inform_handlers(self) -> None:
+        """Do nothing: the handlers share that state with the worker."""
+
     def cancel(self, call: HandlerCall) -> None:
         self._call_in_loop(self._cancel, call)
 

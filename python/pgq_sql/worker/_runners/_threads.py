@@ -33,6 +33,9 @@ class ThreadRunner:
         for _ in range(min(count, self.slots - self._wakeups.qsize())):
             self._wakeups.put(True)
 
+    def inform_handlers(self) -> None:
+        """Do nothing: the handlers share that state with the worker."""
+
     def cancel(self, call: HandlerCall) -> None:
         """Do nothing: a thread cannot be interrupted, but the handler can check `job.lost`."""
 

@@ -26,6 +26,9 @@ class Timings:
     """The time between the claims that follow notifications of delayed or dependent jobs."""
     max_prefetch_wait: float = 0.5
     """The time after which the worker releases a job that has not started."""
+    settle_interval: float = 0.025
+    """The time for which the settlements of child processes collect while prefetched jobs wait.
+    A call costs the server far more than one further job in it."""
     cancel_grace: float = 1.0
     """The time for which a handler keeps its slot after its timeout, so that it can clean up."""
     ended_check: float = 0.5
