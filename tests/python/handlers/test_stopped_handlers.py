@@ -4,7 +4,7 @@ import logging
 
 import pytest
 
-from pgq_sql import Client
+from pgq_sql import Client, Consumer
 from pgq_sql.worker._internal import lost_leases
 from support.postgres.servers import wait_until
 from support.worker.handlers import (
@@ -65,6 +65,23 @@ def test_an_outage_that_outlasts_the_lease(mode, client, conn, proxied, proxy, c
     assert warnings_about(job_id, caplog).count(during_outage[0]) == 1
 
 
+@in_runners("loop")
+def test_a_timeout_whose_retry_never_arrives(mode, client, conn, proxied, proxy, caplog):
+    job_id = client.enqueue("q", visibility_timeout=4 * SECOND, max_attempts=1).job_id
+    with mode.running(proxied, Consumer(hang, timeout=2 * SECOND)) as worker:
+        wait_for_note(conn, job_id, "started")
+        begin_outage(proxy)
+        wait_until(lambda: warnings_about(job_id, caplog), WAIT_TIMEOUT)
+        wait_until(lambda: client.sweep() and client.get_job_errors(job_id), WAIT_TIMEOUT)
+        proxy.accept()
+        wait_until(lambda: worker.report.lost, WAIT_TIMEOUT)
+    assert outcomes(worker.report) == {"lost": 1}
+    assert warnings_about(job_id, caplog) == [
+        "lease lost before the job was settled",
+        "retry returned gone after TimeoutError: the handler timed out after 2 s",
+    ]
+
+
 async def finish_on_request(job):
     note(job.job_id, "started")
     await until_noted(job, "go")
@@ -105,8 +122,9 @@ def test_a_shutdown_names_acked_jobs_apart(mode, client, conn, caplog):
             wait_for_note(conn, job_id, "started")
     assert outcomes(worker.report) == {"released": 1, "acked": 2}
     assert [warnings_about(job_id, caplog) for job_id in jobs] == [
-        [STOPS],
+        [f"{STOPS}; the job will run again"],
         [f"{STOPS}; the job is acked, so the work after the ack is not retried"],
         [f"{STOPS}; if its ack has committed, the work after the ack is not retried"],
     ]
-    assert "unfinished jobs will run again: 1; others have sent their ack: 2" in caplog.text
+    assert "unfinished jobs will run again: 1" in caplog.text
+    assert "unfinished handlers have sent an ack: 2" in caplog.text

@@ -206,7 +206,8 @@ class Leases:
             late, tolerance = now - self._check_at, self._stall_tolerance
             self._check_at = self._stall_tolerance = math.inf
             # An expired job stays in the table, because the database may still accept its ack.
-            jobs = [j for j in self._jobs.values() if j._claim.needs_settlement and not j.lost]
+            # `job.lost` does not show whether the expiry is known, because a timeout sets it too.
+            jobs = [job for job in self._jobs.values() if job._claim.is_believed_held]
             self._schedule_check(min((job._claim.length for job in jobs), default=math.inf))
         if late > tolerance:
             log.warning(
@@ -215,6 +216,8 @@ class Leases:
                 late,
             )
         if expired := [job for job in jobs if job._claim.should_cancel(now)]:
+            for job in expired:
+                job._claim.expired_in = job._claim.state
             self._events.expired(expired)
         expiries = [job._claim.expires_at for job in jobs if job._claim.expires_at > now]
         return min([self._check_at, *expiries])

@@ -106,9 +106,9 @@ class Claim:
 
     __slots__ = (
         "event",
+        "expired_in",
         "is_final",
         "length",
-        "lost_in",
         "no_renewal_before",
         "starts_at",
         "state",
@@ -129,8 +129,8 @@ class Claim:
         """Set after a renewal that was rejected, or that found the job locked."""
         self.is_final = False
         """Whether the lease cannot be extended, because `max_run_time` ends with it."""
-        self.lost_in: State | None = None
-        """The state in which the worker found that the lease was lost, and logged that."""
+        self.expired_in: State | None = None
+        """The state in which the worker found that the lease had expired."""
 
     def apply(self, event: Event) -> bool:
         """Make the event's transition, and return whether there is one."""
@@ -158,6 +158,11 @@ class Claim:
     def needs_settlement(self) -> bool:
         """Whether the database may still regard the job as running under this claim."""
         return self.state in _OPEN
+
+    @property
+    def is_believed_held(self) -> bool:
+        """Whether the job needs a settlement, and the worker has not seen its lease expire."""
+        return self.state in _OPEN and self.expired_in is None
 
     @property
     def should_renew(self) -> bool:

@@ -41,9 +41,7 @@ def log_outcome(settlement: Settlement, outcome: str, response: str | None = Non
             # The claim or sweep that ends the attempt will not tell any worker about this job.
             log_job(logging.ERROR, job, "will be dead-lettered when its lease expires: %s", reason)
     elif outcome == "lost":
-        # The expiry has its own record, and a release discards no outcome of the handler.
-        if settlement.verb != "release" or job._claim.lost_in is None:
-            log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
+        _log_rejection(settlement, response, reason)
     elif outcome == "dead":
         _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
     elif outcome == "retried":
@@ -74,6 +72,8 @@ def log_unfinished(job: HeldJob, is_immediate: bool) -> None:
         message += "; the job is acked, so the work after the ack is not retried"
     elif job._claim.may_be_acked:
         message += "; if its ack has committed, the work after the ack is not retried"
+    elif not is_immediate:
+        message += "; the job will run again"
     # Whoever asks for an immediate stop expects interrupted jobs, but not the loss of their work.
     is_expected = is_immediate and not job._claim.may_be_acked
     log_job(logging.INFO if is_expected else logging.WARNING, job, message)
@@ -85,6 +85,18 @@ def log_unsettled(settlement: Settlement) -> None:
     reason = (settlement.error or "").partition("\n")[0]
     call = f"{settlement.verb} ({reason})" if reason else settlement.verb
     log_job(logging.WARNING, settlement.job, "not settled, because %s got no response", call)
+
+
+def _log_rejection(settlement: Settlement, response: str | None, reason: str) -> None:
+    job, verb = settlement.job, settlement.verb
+    has_expired = job._claim.expired_in is not None
+    if has_expired and verb == "release":
+        return  # the expiry has its own record, and no outcome of the handler is discarded
+    if reason and settlement.logged is None:
+        # The database has not stored the failure, such as a timeout, and no other record has it.
+        log_job(logging.WARNING, job, "%s returned %s after %s", verb, response, reason)
+    else:
+        log_job(logging.WARNING, job, "%s returned %s", verb, response)
 
 
 def _expected_outcome(settlement: Settlement) -> str:

@@ -89,11 +89,11 @@ class Settlement:
         claim = self.job._claim
         if not self.in_doubt or claim.may_be_acked:
             return False
-        if claim.lost_in is None:
+        if claim.expired_in is None:
             return True
-        # Only a call before the expiry can have succeeded. The database cannot tell a release from
-        # an expiry, and would confirm every release.
-        return claim.lost_in is SETTLING and self.verb != "release"
+        # Only a call before the expiry can have succeeded. The database cannot tell a release or
+        # a retry from an expiry, and would confirm each of them.
+        return claim.expired_in is SETTLING and self.verb not in ("release", "retry")
 
 
 def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:

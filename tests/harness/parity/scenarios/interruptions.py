@@ -172,7 +172,14 @@ UNFINISHED = "WARNING the worker stops before the handler has finished"
 STOPS = {"stops_worker": True, "slow": True}
 
 
-@scenario(**STOPS, hangs=True, jobs=["ready 0"], progress=[1], counts="released", log=[UNFINISHED])
+@scenario(
+    **STOPS,
+    hangs=True,
+    jobs=["ready 0"],
+    progress=[1],
+    counts="released",
+    log=[f"{UNFINISHED}; the job will run again"],
+)
 async def shutdown(job):
     job.set_progress(1)
     stop_worker()
