@@ -40485,20 +40485,20 @@ return 250;
 
 comment on function _lane_sample_size is 'Private: returns how many due jobs of a lane, and how many scheduled ones, doctor and stall_metrics examine.';
 
--- _last_failed_run: returns when a job last failed, and for how long that attempt ran. It returns
--- no row unless the job has two recorded failures. run_time is null if it is unknown.
+-- _last_failed_run: returns the times of a job's last two failures, and for how long the last
+-- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
---         start. Otherwise it is an upper bound from the workers' reports of the last hour.
+--         start. Otherwise it is a low estimate from the workers' reports of the last hour.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _last_failed_run(j job, clock timestamptz)
-returns table (failed_at timestamptz, run_time interval)
+returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
 language sql
 stable
 as $$
-  select failure.latest, coalesce(
+  select failure.previous, failure.latest, coalesce(
     (select failure.latest - s.started_at
       from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
       where s.started_at >= failure.previous and s.started_at < failure.latest
@@ -40508,7 +40508,7 @@ as $$
       order by s.token desc
       limit 1),
     (select least(
-        _seconds(max(m.max_run_seconds)),
+        _seconds(max(m.seconds)),
         failure.latest - failure.previous,
         -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
         -- a missing start proves nothing, because a sweep may have deleted it.
@@ -40520,14 +40520,23 @@ as $$
           (failure.latest), (failure.latest + interval '1 minute')
       ) report (sent_at)
       cross join lateral (
-        select x.max_run_seconds from task_minute x
+        select greatest(
+          -- The mean of the failed runs, if every other run took as long as the longest one.
+          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
+          -- Quick successes make that bound useless. The longest run then counts as this job's if
+          -- its current attempt is long, and has taken twice the highest possible mean of those.
+          (select x.max_run_seconds from _attempt_start(j) s
+            where x.completed > 0 and clock - s.started_at
+              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
+          0) as seconds
+        from task_minute x
         where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
           and x.queue_id = _queue_of(j.lane_id)
           and x.task = _tracked_task(j.headers -> 'task') collate "C"
           and x.failed > 0
         offset 0
       ) m
-      having max(m.max_run_seconds) is not null))
+      having count(*) > 0))
   from (
     select min(e.failed_at) as previous, max(e.failed_at) as latest
     from (
@@ -40538,7 +40547,7 @@ as $$
   offset 0
 $$;
 
-comment on function _last_failed_run is 'Private: returns when a job last failed, and for how long that attempt ran. It returns no row unless the job has two recorded failures. run_time is null if it is unknown.';
+comment on function _last_failed_run is 'Private: returns the times of a job''s last two failures, and for how long the last failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.';
 
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
@@ -40950,14 +40959,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  max_histories constant integer := 1000;
-  -- The error histories lead to a retry even if it waits in the middle of a backlog.
-  candidates bigint[] := array(
-    select e.job_id from job_error e where e.sweep_at is not null
-    order by e.sweep_at limit max_histories);
+  max_errors constant integer := 5000;
+  errors integer;
+  candidates bigint[];
 begin
+  -- The error histories lead to a retry even if it waits in the middle of a backlog. Their index
+  -- rules out the many jobs that have failed only once or twice.
+  select count(*), array_agg(distinct e.job_id) filter (where e.number >= _failure_threshold())
+  into errors, candidates
+  from (
+    select x.job_id, x.number from job_error x
+    order by x.job_id desc, x.number desc limit max_errors
+  ) e;
+
   -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
-  if cardinality(candidates) = max_histories then
+  if errors = max_errors then
     candidates := candidates || array(
       select j.id
       from queue q
@@ -40987,8 +41003,10 @@ begin
       and not _is_outbox_job(j.max_attempts, j.headers)
       and (last_run.run_time >= interval '1 minute'
         -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        -- A release moves run_at, so the wait before the attempt counts as well as the one after.
         or last_run.run_time >= interval '1 second'
-          and j.run_at <= last_run.failed_at + last_run.run_time / 2)
+          and (j.run_at <= last_run.failed_at + last_run.run_time
+            or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
   )
   select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
     clock - (

@@ -1,17 +1,17 @@
--- _last_failed_run: returns when a job last failed, and for how long that attempt ran. It returns
--- no row unless the job has two recorded failures. run_time is null if it is unknown.
+-- _last_failed_run: returns the times of a job's last two failures, and for how long the last
+-- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
---         start. Otherwise it is an upper bound from the workers' reports of the last hour.
+--         start. Otherwise it is a low estimate from the workers' reports of the last hour.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _last_failed_run(j job, clock timestamptz)
-returns table (failed_at timestamptz, run_time interval)
+returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
 language sql
 stable
 as $$
-  select failure.latest, coalesce(
+  select failure.previous, failure.latest, coalesce(
     (select failure.latest - s.started_at
       from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
       where s.started_at >= failure.previous and s.started_at < failure.latest
@@ -21,7 +21,7 @@ as $$
       order by s.token desc
       limit 1),
     (select least(
-        _seconds(max(m.max_run_seconds)),
+        _seconds(max(m.seconds)),
         failure.latest - failure.previous,
         -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
         -- a missing start proves nothing, because a sweep may have deleted it.
@@ -33,14 +33,23 @@ as $$
           (failure.latest), (failure.latest + interval '1 minute')
       ) report (sent_at)
       cross join lateral (
-        select x.max_run_seconds from task_minute x
+        select greatest(
+          -- The mean of the failed runs, if every other run took as long as the longest one.
+          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
+          -- Quick successes make that bound useless. The longest run then counts as this job's if
+          -- its current attempt is long, and has taken twice the highest possible mean of those.
+          (select x.max_run_seconds from _attempt_start(j) s
+            where x.completed > 0 and clock - s.started_at
+              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
+          0) as seconds
+        from task_minute x
         where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
           and x.queue_id = _queue_of(j.lane_id)
           and x.task = _tracked_task(j.headers -> 'task') collate "C"
           and x.failed > 0
         offset 0
       ) m
-      having max(m.max_run_seconds) is not null))
+      having count(*) > 0))
   from (
     select min(e.failed_at) as previous, max(e.failed_at) as latest
     from (

@@ -22,14 +22,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  max_histories constant integer := 1000;
-  -- The error histories lead to a retry even if it waits in the middle of a backlog.
-  candidates bigint[] := array(
-    select e.job_id from job_error e where e.sweep_at is not null
-    order by e.sweep_at limit max_histories);
+  max_errors constant integer := 5000;
+  errors integer;
+  candidates bigint[];
 begin
+  -- The error histories lead to a retry even if it waits in the middle of a backlog. Their index
+  -- rules out the many jobs that have failed only once or twice.
+  select count(*), array_agg(distinct e.job_id) filter (where e.number >= _failure_threshold())
+  into errors, candidates
+  from (
+    select x.job_id, x.number from job_error x
+    order by x.job_id desc, x.number desc limit max_errors
+  ) e;
+
   -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
-  if cardinality(candidates) = max_histories then
+  if errors = max_errors then
     candidates := candidates || array(
       select j.id
       from queue q
@@ -59,8 +66,10 @@ begin
       and not _is_outbox_job(j.max_attempts, j.headers)
       and (last_run.run_time >= interval '1 minute'
         -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        -- A release moves run_at, so the wait before the attempt counts as well as the one after.
         or last_run.run_time >= interval '1 second'
-          and j.run_at <= last_run.failed_at + last_run.run_time / 2)
+          and (j.run_at <= last_run.failed_at + last_run.run_time
+            or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
   )
   select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
     clock - (

@@ -14,7 +14,7 @@ OUTAGE_SECONDS = 40
 SECONDS_WITHOUT_CHILD = 30
 """After this time, a worker is not ready."""
 SLOT_TIMEOUT = timedelta(seconds=25)
-"""More than twice each of the first four retry delays, as the finding requires."""
+"""Longer than each of the first four retry delays, as the finding requires."""
 FINDING = "failing jobs hold slots"
 
 

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(26);
+select plan(35);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -27,18 +27,22 @@ create function pg_temp.run(duration interval) returns void language sql as $$
   select heartbeat(job_id, token, duration * 2) from jobs where duration >= visibility_timeout;
   select pg_temp.pass(duration), pg_temp.swept();
 $$;
--- `reported` is the longest run of the task that a worker reports with each failure.
+-- With each failure, a worker reports its run time as `reported`, and the runs in `successes`.
 create function pg_temp.fail_runs(
-  n integer, duration interval, delay interval default null, reported interval default null
+  n integer, duration interval, delay interval default null, reported interval default null,
+  successes interval[] default '{}'
 ) returns void language plpgsql as $$
 begin
   for i in 1..n loop
     perform pg_temp.run(duration);
     perform retry(job_id, token, delay => delay) from jobs;
     perform report_worker('w', '{q}', options => format(
-      '{"task_counts": {"q": {"hook": {"retried": 1, "runs": 1, "max_run_seconds": %s}}}}',
-      extract(epoch from reported))::jsonb)
-    where reported is not null;
+      '{"task_counts": {"q": {"hook": {"retried": 1, "completed": %s, "runs": %s, '
+        '"run_seconds": %s, "max_run_seconds": %s}}}}',
+      cardinality(successes), count(*), extract(epoch from sum(run)), extract(epoch from max(run))
+    )::jsonb)
+    from unnest(successes || reported) run
+    having reported is not null;
   end loop;
 end
 $$;
@@ -84,8 +88,23 @@ select ok(not pg_temp.found(), 'a redrive restarts the count');
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min'), pg_temp.fail_runs(1, '0', '0');
 select ok(not pg_temp.found(), 'a job that now fails at once holds no slot');
 
-select pg_temp.fresh(), pg_temp.fail_runs(3, '0', '5 min', reported => '5 min');
+select pg_temp.fresh(), pg_temp.fail_runs(3, '0', '5 min', '0', successes => '{5 min}');
 select ok(not pg_temp.found(), 'nor does it if other runs of its task are long');
+select pg_temp.run('5 min');
+select ok(not pg_temp.found(), 'even during an attempt that is as long as those');
+
+select pg_temp.fresh(lease => '5 min'), pg_temp.fail_runs(3, '0', '5 min', '0', '{2 min}');
+select ok(not pg_temp.found(), 'or with a long lease');
+
+select pg_temp.fresh();
+select pg_temp.fail_runs(1, '0', '1 s', '0', '{20 s, 5 s}'), pg_temp.pass('5 min')
+from generate_series(1, 3);
+select ok(not pg_temp.found(), 'or behind a backlog');
+
+select pg_temp.fresh(lease => '10 min');
+select pg_temp.fail_runs(3, '5 min', '1 s', '5 min', array_fill(interval '1 s', '{20}'));
+select pg_temp.run('1 min');
+select ok(pg_temp.found(), 'quick successes do not hide a job that hangs again');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '0.1 s', '5 min', reported => '0.1 s');
 select pg_temp.run('30 min');
@@ -96,10 +115,21 @@ select pg_temp.run('5 min'), pg_temp.settle('release', 'a', $$, delay => '1 s'$$
 from generate_series(1, 4);
 select ok(not pg_temp.found(), 'snoozes are no failures');
 
-select pg_temp.fresh(), pg_temp.fail_runs(3, '59 s', '30 s');
-select ok(not pg_temp.found(), 'an attempt below a minute must take twice its backoff');
-select pg_temp.fail_runs(1, '59 s', '29 s');
+select pg_temp.fresh(), pg_temp.fail_runs(3, '59 s', '60 s');
+select ok(not pg_temp.found(), 'an attempt below a minute must outlast its backoff');
+select pg_temp.fail_runs(1, '59 s', '58 s');
 select ok(pg_temp.found(), 'and is then reported');
+
+select pg_temp.fresh(), pg_temp.fail_runs(5, '30 s', '18 s', reported => '30 s');
+select ok(pg_temp.found(), 'a job that runs most of the time is reported');
+select pg_temp.run('20 s'), pg_temp.settle('release', 'a');
+select ok(pg_temp.found(), 'also after a release');
+select pg_temp.fail_runs(1, '30 s', '18 s'), pg_temp.fail_runs(1, '30 s', '36 s');
+select ok(pg_temp.found(), 'and during the first backoff that is longer than an attempt');
+select pg_temp.fail_runs(1, '30 s', '72 s');
+select ok(not pg_temp.found(), 'but not during the second');
+select isnt_empty(
+  $$select from doctor() where finding = 'jobs keep failing'$$, 'when the retry finding remains');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '0.9 s', '0', reported => '0.9 s');
 select ok(not pg_temp.found(), 'unless it takes less than a second');
@@ -119,8 +149,9 @@ select pg_temp.settle('release', 'a', $$, delay => '1 min'$$);
 select ok(not pg_temp.found(), 'so is one that has been snoozed');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min');
-select count(dead_letter_job((enqueue('q')).job_id, 'no')) from generate_series(1, 1000);
-select ok(pg_temp.found(), 'the errors of many dead jobs do not hide a job');
+insert into job_error (job_id, number, failed_job_id)
+select id, 1, id from generate_series(pg_temp.id('a') + 1, pg_temp.id('a') + 5000) id;
+select ok(pg_temp.found(), 'the errors of many ended jobs do not hide a job');
 
 select * from finish();
 rollback;
