@@ -1,7 +1,7 @@
 """The program of a child process.
 
 The child loads the application and sends `ready` or `failed`. For each `call` it sets the flag
-`started`, sends `returned` if the call has a timeout, and sends `finished`. During a call it may
+`started`, sets `returned` when the handler has ended, and sends `finished`. During a call it may
 send `claim`, `progress` and `state`, and it sends `waiting` while the handler waits for a result.
 It ends on `exit`.
 
@@ -65,12 +65,11 @@ THREAD_TIMEOUT = 5.0
 TRANSACTION_SETUP = "set local client_connection_check_interval = 200;"
 
 
-def main(calls: int, notices: int, logs: int, started: int, stack_dump: int) -> None:
+def main(calls: int, notices: int, logs: int, started: int, returned: int, stack_dump: int) -> None:
     """Run handlers for the parent that has passed these file descriptors."""
     channel = _open_channel(calls)
-    parent = Parent(channel, _open_channel(notices), SharedFlag(started))
+    parent = Parent(channel, _open_channel(notices), _open_flag(started), _open_flag(returned))
     log_channel = _open_channel(logs)
-    os.close(started)
     keep_from_subprocesses(stack_dump)
     with ExitStack() as stack:
         stack.callback(lambda: limit_exit(time.monotonic() + THREAD_TIMEOUT))
@@ -98,9 +97,9 @@ def main(calls: int, notices: int, logs: int, started: int, stack_dump: int) -> 
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
         # After a failed lifespan, the parent releases the jobs and starts another child.
-        while (call := executor.while_idle(parent.next_call)) and not executor.failed:
-            parent.start(call[0])
-            executor.call(*call)
+        while (rows := executor.while_idle(parent.next_call)) and not executor.failed:
+            parent.start(rows)
+            executor.call(rows)
 
 
 def _open_channel(descriptor: int) -> Channel:
@@ -109,11 +108,21 @@ def _open_channel(descriptor: int) -> Channel:
     return channel
 
 
+def _open_flag(descriptor: int) -> SharedFlag:
+    flag = SharedFlag(descriptor)
+    os.close(descriptor)
+    return flag
+
+
 class Parent:
     """The child's connection to the worker."""
 
-    def __init__(self, channel: Channel, notices: Channel, started: SharedFlag) -> None:
-        self._channel, self._notices, self._started = channel, notices, started
+    def __init__(
+        self, channel: Channel, notices: Channel, started: SharedFlag, returned: SharedFlag
+    ) -> None:
+        self._channel, self._notices = channel, notices
+        self._started, self._returned = started, returned
+        self._pid = os.getpid()
         self._sending = threading.RLock()
         self._recording = threading.Lock()
         self.shutdown = Shutdown()
@@ -160,18 +169,24 @@ class Parent:
             self.lost, self.jobs = {}, ()
             self.send("finished", settlements)
 
-    def next_call(self) -> tuple[Sequence[Row], bool] | None:
-        """Return the job rows of the next call and whether it has a timeout, or None to exit."""
+    def next_call(self) -> Sequence[Row] | None:
+        """Return the job rows of the next call, or None to exit."""
         with suppress(EOFError, OSError):
             if (message := self._channel.receive()) != ("exit",):
-                _, rows, has_timeout = message
-                return rows, has_timeout
+                rows: Sequence[Row] = message[1]
+                return rows
         return None
 
     def start(self, rows: Sequence[Row]) -> None:
         """Mark the call as started, so that its jobs use an attempt if the child ends."""
         self.lost = {key_of(row): Lost() for row in rows}
         self._started.set(True)
+
+    def stop_timeout(self) -> None:
+        """Mark the handler as ended. The parent reads the flag only at the call's deadline."""
+        # A fork of the handler shares the flag, and comes here if it ends with `sys.exit`.
+        if os.getpid() == self._pid:
+            self._returned.set(True)
 
     def listen(self) -> None:
         """Receive the messages that arrive during calls."""
@@ -256,7 +271,7 @@ class Executor:
         self.failed = True
         log_failure(failure)
 
-    def call(self, rows: Sequence[Row], has_timeout: bool) -> None:
+    def call(self, rows: Sequence[Row]) -> None:
         """Call the handler for these jobs and send their settlements."""
         parent = self._parent
         jobs = []
@@ -265,11 +280,10 @@ class Executor:
             claim = ReportedClaim(partial(parent.record, "claim", key))
             jobs.append(self._make_job(*values, lost=parent.lost[key], _claim=claim))
         parent.jobs = jobs
-        returned = partial(parent.send, "returned") if has_timeout else lambda: None
         context = self._context.copy()
         context.run(current_call.set, jobs[0].key)
         consumer = self._consumers[jobs[0].queue]
-        settlements = context.run(execute, consumer, jobs, returned, self._invoke)
+        settlements = context.run(execute, consumer, jobs, parent.stop_timeout, self._invoke)
         parent.finish([settlement_row(one) for one in settlements])
         del settlements  # the traceback of a lost job's failure refers to this frame
 

@@ -34,12 +34,14 @@ class RemoteCall:
         """The limit before which the child was last asked for its location."""
         self._location = ""
         child.started.set(False)
+        child.returned.set(False)
+        call.has_returned = child.returned
 
     def run(self) -> list[Settlement]:
         """Return one settlement for each job."""
         child, call = self._child, self._call
         try:
-            child.send("call", [to_row(job) for job in call.jobs], call.deadline != math.inf)
+            child.send("call", [to_row(job) for job in call.jobs])
             while not child.killed:
                 self._report_shutdown()
                 timeout = min(self._report_lost_jobs(), self._ask_for_location(), CHECK_INTERVAL)
@@ -70,8 +72,6 @@ class RemoteCall:
                 self._events.waiting(self._call, blocks_loop)
             case "location", key, location if key in jobs:
                 self._location = location
-            case ("returned",):
-                self._events.returned(self._call)
             case "finished", rows:
                 return [Settlement(jobs[key], *rest) for key, *rest in rows]
         return None

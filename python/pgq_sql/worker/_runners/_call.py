@@ -44,6 +44,8 @@ class HandlerCall:
     report_at: float = math.inf
     """The monotonic time at which to report a handler that continues after losing its jobs."""
     is_reported: bool = False
+    has_returned: object = False
+    """For a child process, a shared flag that replaces `RunnerEvents.returned` and its message."""
     is_out_of_time: bool = False
     """Whether the handler has reached its `timeout` or its jobs' `max_run_time`."""
     executor: Any = None
