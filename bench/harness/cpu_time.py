@@ -21,21 +21,23 @@ def cpu_seconds(pids: Iterable[int]) -> float:
 
 def cpu_seconds_with_descendants(roots: Iterable[int]) -> float:
     """Return the total CPU time of the processes and of their running and ended descendants."""
-    children, seconds = defaultdict[int, list[int]](list), {}
+    seconds = 0.0
+    for pid in with_descendants(roots):
+        with suppress(OSError):  # The process has just ended.
+            seconds += cpu_seconds([pid]) + _ended_children(_stat(pid))
+    return seconds
+
+
+def with_descendants(roots: Iterable[int]) -> list[int]:
+    """Return the ids of the processes and of their descendants, parents first."""
+    children = defaultdict[int, list[int]](list)
     for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
         with suppress(OSError):  # The process has just ended.
-            fields = _stat(pid)
-            seconds[pid] = cpu_seconds([pid]) + _ended_children(fields)
-            children[int(fields[1])].append(pid)
+            children[parent(pid)].append(pid)
     pids = list(roots)
     for pid in pids:
         pids.extend(children[pid])
-    return sum(seconds[pid] for pid in pids)
-
-
-def cpu_seconds_of_ended_children(pid: int) -> float:
-    """Return the CPU time of a process's children that have ended."""
-    return _ended_children(_stat(pid))
+    return pids
 
 
 def machine_ticks() -> dict[str, int]:

@@ -16,6 +16,7 @@ from urllib.parse import quote, urlencode
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
+from bench.harness.cpu_time import parent
 from pgq_sql._local_server._launcher import Cluster, find_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -73,6 +74,11 @@ class Server:
     def connect(self) -> Connection:
         """A new autocommit connection to the bench database."""
         return psycopg.connect(self.dsn, autocommit=True)
+
+    def pid(self) -> int:
+        """Return the id of the server's main process."""
+        with self.connect() as conn:
+            return parent(conn.info.backend_pid)
 
     def create(self, script: str) -> Server:
         """Create a database that lasts as long as the server, and run a psql script in it."""

@@ -18,11 +18,13 @@ from pathlib import Path
 
 from bench.harness import redis_server
 from bench.harness.contenders import our_schema
-from bench.harness.cpu_time import cpu_seconds_with_descendants, parent
+from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.server import ROOT, TIMEOUT, Server
 from bench.harness.task_apps.starts import create_starts
+from bench.harness.worker_command import WorkerCommand
 from bench.harness.workers import Process
 
+APPS = "bench.harness.task_apps"
 OVERRIDES = ("CELERY_", "DRAMATIQ_", "DJANGO_", "PROCRASTINATE_", "PGQ_")
 """Prefixes of environment variables that could replace a library's settings or server."""
 
@@ -51,6 +53,8 @@ class TaskLibrary:
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
+SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day", "max_crashes": 6}'"""
+RECOMMENDED = replace(OURS, queue_settings=SETTINGS)
 TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
 OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
 LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
@@ -98,15 +102,20 @@ class TaskQueue:
         jobs: int,
         sleep: float = 0,
         workers: int = 1,
+        *,
+        orders_url: str = "",
     ) -> None:
-        """Prepare for `jobs` numbered jobs, whose handler sleeps for `sleep` seconds."""
+        """Prepare for `jobs` numbered jobs, whose handler sleeps for `sleep` seconds.
+
+        With `orders_url`, the handler also logs, and writes a row to that database.
+        """
         self.library = library
         self._stack = stack
         self._processes: list[Process] = []
         self.database = None
         if library.on_redis:
             redis = redis_server.temporary_redis(synced=library.synced_redis)
-            url, self._server_pid = stack.enter_context(redis)
+            url, self.server_pid = stack.enter_context(redis)
         else:
             schema = (
                 our_schema(library.queue_settings, root=library.root)
@@ -115,14 +124,14 @@ class TaskQueue:
             )
             self.database = stack.enter_context(server.database(schema))
             url = self.database.dsn
-            with self.database.connect() as conn:
-                self._server_pid = parent(conn.info.backend_pid)
+            self.server_pid = self.database.pid()
         path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "starts")
         self.starts = create_starts(path, jobs)
         self._environment = {
             **{k: v for k, v in os.environ.items() if not k.upper().startswith(OVERRIDES)},
             "PYTHONPATH": os.pathsep.join([str(library.root / "python"), str(ROOT)]),
             "BENCH_URL": url,
+            "BENCH_ORDERS_URL": orders_url,
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
@@ -136,6 +145,14 @@ class TaskQueue:
         process = self._stack.enter_context(_process_group(self.library, self._environment))
         self._processes.append(process)
         return process
+
+    def start_command(self, command: str, variables: dict[str, str]) -> WorkerCommand:
+        """Start the library's own worker command, in which `{app}` stands for the module."""
+        command = command.format(app=f"{APPS}.{self.library.app}")
+        environment = self._environment | variables
+        worker = self._stack.enter_context(WorkerCommand.start(command, environment))
+        self._processes.append(Process(self.library.name, worker.popen))
+        return worker
 
     def ask(self, *command: object) -> float:
         """Run a command in the producer and return its answer."""
@@ -167,7 +184,7 @@ class TaskQueue:
     def cpu_seconds(self) -> float:
         """Return the CPU time of the server, the producer, the workers and their descendants."""
         clients = (process.popen.pid for process in self._processes)
-        return cpu_seconds_with_descendants([self._server_pid, *clients])
+        return cpu_seconds_with_descendants([self.server_pid, *clients])
 
 
 def send(process: Process, *command: object) -> None:
@@ -179,7 +196,7 @@ def send(process: Process, *command: object) -> None:
 @contextmanager
 def _process_group(library: TaskLibrary, environment: dict[str, str]) -> Iterator[Process]:
     with subprocess.Popen(
-        [sys.executable, "-m", "bench.harness.task_apps", library.app],
+        [sys.executable, "-m", APPS, library.app],
         bufsize=0,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from bench.report.layout import CONTESTS, HEADLINES
+from bench.report.layout import CONTESTS, HEADLINES, Line
 from bench.report.results import Comparison, Result, comparisons
 from bench.report.tables import number, wrap
 
@@ -14,32 +14,44 @@ MACHINE = re.compile(r"with (\d+ CPUs .*?) and \d+ GiB.*?(PostgreSQL [\d.]*\d)")
 def summary(results: dict[str, Result]) -> str:
     """Return the machine, a line for each headline, and the work at which others are ahead."""
     rows = comparisons(results)
-    shown = [
-        (line, row)
-        for line, peer in HEADLINES.items()
-        for row in line.select(rows)
-        if row.peer == peer
-    ]
+    shown = {
+        line: found
+        for line, peers in HEADLINES.items()
+        if (found := [row for peer in peers for row in line.select(rows) if row.peer == peer])
+    }
     machines = dict.fromkeys(
-        " with ".join(found.groups())
-        for _, row in shown
-        if (found := MACHINE.search(results[row.scenario.name]["environment"]))
+        " with ".join(machine.groups())
+        for line in shown
+        if (machine := MACHINE.search(results[line.scenario]["environment"]))
     )
-    leads = [
-        f"{line.label} ({', '.join(peers)})"
-        for line in CONTESTS
-        if (peers := [row.peer for row in line.select(rows) if row.peer_is_ahead])
-    ]
     paragraphs = [
         wrap(f"Clients and servers share {', or '.join(machines)}:") if machines else "",
-        "\n".join(wrap(f"* {line.label}: {_figures(row)}.", "  ") for line, row in shown),
-        wrap(f"Others are ahead in: {'; '.join(leads)}.") if leads else "",
+        "\n".join(wrap(f"* {line.label}: {_figures(each)}.", "  ") for line, each in shown.items()),
+        wrap(" ".join(filter(None, (_who_is_ahead(lines, rows) for lines in CONTESTS)))),
     ]
     return "\n\n".join(filter(None, paragraphs))
 
 
-def _figures(row: Comparison) -> str:
-    ours = f"**{number(row.ours)} {row.unit}**"
-    if row.within_noise:
-        return f"{ours}, with no measurable difference from {row.peer}"
-    return f"{ours}, against {number(row.theirs)} for {row.peer}"
+def _figures(rows: list[Comparison]) -> str:
+    parts = [f"**{number(rows[0].ours)} {rows[0].unit}**"]
+    if others := [f"{number(row.theirs)} for {row.peer}" for row in rows if not row.within_noise]:
+        parts.append(f"against {_listed(others)}")
+    if equals := [row.peer for row in rows if row.within_noise]:
+        parts.append(f"with no measurable difference from {_listed(equals)}")
+    return ", ".join(parts)
+
+
+def _who_is_ahead(lines: list[Line], rows: list[Comparison]) -> str:
+    """Return a sentence with a clause for each line in which another library is ahead."""
+    clauses = []
+    for line in lines:
+        ahead = (row.peer.removeprefix("synced ") for row in line.select(rows) if row.peer_is_ahead)
+        if libraries := list(dict.fromkeys(ahead)):
+            clauses.append(f"{line.label} with {_listed(libraries)}")
+    text = ", and ".join(clauses)
+    return f"{text[0].upper()}{text[1:]}." if text else ""
+
+
+def _listed(items: list[str]) -> str:
+    *first, last = items
+    return f"{', '.join(first)} and {last}" if first else last

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from bench.report.results import Comparison
-from bench.scenarios import cost, task_options
+from bench.scenarios import commands, cost, task_options
 
 
 @dataclass(frozen=True)
@@ -45,31 +45,54 @@ def _cost(label: str, figure: str, case: str = cost.CASES[0]) -> Line:
     return Line(label, "cost", f"{case}: {figure}")
 
 
+def _command(label: str, figure: str) -> Line:
+    return Line(label, "commands", figure)
+
+
+COMMAND_PEERS = [peer.name for peer in commands.PEERS]
 HEADLINES = {
-    replace(
-        NO_OP_WITH_OPTIONS, label="One worker, a backlog of no-op tasks with history"
-    ): "procrastinate",
-    replace(TASK_ENQUEUE, label="One producer, one task without options per call"): "procrastinate",
-    _cost("Median pick-up latency at 10 jobs/s", cost.LATENCY): "procrastinate",
-    _cost("Server CPU time at 10 jobs/s, without vacuum", cost.SERVER): "procrastinate",
-    _cost("The same with the producer and the worker", cost.TOTAL): "procrastinate",
-    _cost("WAL at 10 jobs/s, between checkpoints", cost.WAL): "procrastinate",
-    replace(QUEUED_JOB, label="Disk space while queued"): "pgmq",
+    _command(
+        f"`pgq worker app:tasks {commands.FLAGS}`, a backlog of tasks that log five lines and"
+        " write a row",
+        commands.RATE,
+    ): [*COMMAND_PEERS, commands.THREADS.name],
+    _command("Memory of that worker and its child processes", commands.MEMORY): COMMAND_PEERS,
+    _command("Its median pick-up latency at 10 jobs/s", commands.LATENCY): COMMAND_PEERS,
+    **{
+        line: ["procrastinate"]
+        for line in (
+            replace(NO_OP_WITH_OPTIONS, label="Threads, a backlog of no-op tasks with history"),
+            _cost("Threads, server CPU time at 10 jobs/s, without vacuum", cost.SERVER),
+            _cost("Threads, WAL at 10 jobs/s, between checkpoints", cost.WAL),
+            replace(TASK_ENQUEUE, label="One producer, one task without options per call"),
+        )
+    },
+    replace(QUEUED_JOB, label="SQL, disk space while queued"): ["pgmq"],
 }
-"""The README's lines, each with the library that it is compared with."""
+"""The README's lines, each with the contenders that it is compared with."""
 
 CONTESTS = [
-    *(_cost(f"{cost.SERVER} at {case}", cost.SERVER, case) for case, _ in cost.TARGETS),
-    Line("enqueues on a new connection", "task-options", task_options.NEW),
-    replace(TASK_ENQUEUE, label="a producer's rate"),
-    Line("total CPU time at 50 jobs/s", "steady", "Worker, 50 jobs/s: CPU time per job"),
-    replace(LIFE, label="single jobs in SQL"),
-    Line("no-op jobs", "worker", "Worker, no-op jobs"),
-    Line("an idle worker's latency", "pickup", "Worker, pick-up latency"),
+    [
+        replace(TASK_ENQUEUE, label="a producer enqueues tasks faster"),
+        replace(LIFE, label="single jobs in SQL are faster"),
+    ],
+    [
+        _cost("at 10 jobs/s the server uses less CPU time", cost.SERVER),
+        Line(
+            "at 1,000 jobs/s the whole machine uses less CPU time",
+            "task-latency",
+            "1,000 tasks/s offered: CPU time per job",
+        ),
+    ],
+    [
+        Line("no-op jobs run faster", "worker", "Worker, no-op jobs"),
+        Line("an idle worker starts a job sooner", "pickup", "Worker, pick-up latency"),
+    ],
 ]
-"""The work for which the README names the libraries that are ahead."""
+"""The README's sentences on other libraries. A clause appears only if a library is ahead."""
 
 TABLES = {
+    "commands": [_command(figure, figure) for figure in commands.UNITS],
     "tasks": [
         NO_OP_TASKS,
         NO_OP_WITH_OPTIONS,
@@ -84,20 +107,10 @@ TABLES = {
         Line("Warm connection", "task-options", task_options.WARM),
         Line("New connection", "task-options", task_options.NEW),
     ],
-    "steady": [
-        Line(f"{label}, {rate} jobs/s", scenario, f"{worker}, {rate} jobs/s: CPU time per job")
-        for label, scenario, worker in (
-            ("`Worker`", "steady", "Worker"),
-            ("`AsyncWorker`", "steady", "AsyncWorker"),
-            ("8 workers", "steady-8", "Worker"),
-        )
-        for rate in (50, 200)
-    ],
     **{
         name: [_cost(case, figure, case) for case in cost.CASES]
         for name, figure in {
             "server_cpu": cost.SERVER,
-            "without_sweep": cost.WITHOUT_SWEEP,
             "total_cpu": cost.TOTAL,
             "latency": cost.LATENCY,
             "wal": cost.WAL,
@@ -170,17 +183,6 @@ TABLES = {
             "fairness",
             "round robin: start of a new group",
             "1,000 ready jobs",
-        ),
-    ],
-    "processes": [
-        Line(
-            "CPU-bound jobs in 2 processes",
-            "processes",
-            "CPU-bound jobs in 2 processes",
-            "1 process",
-        ),
-        Line(
-            "No-op tasks in 2 processes", "task-processes", "no-op tasks in 2 processes", "threads"
         ),
     ],
     "snapshot": [
@@ -267,6 +269,7 @@ TABLES = {
 """The tables by their placeholder in page.txt. In each, all lines have a baseline or none has."""
 
 PLOTS = (
+    "commands",
     "tasks",
     "server_cpu",
     "total_cpu",

@@ -60,7 +60,7 @@ def _published(lines: Measured) -> Measured:
 
 
 def _section(name: str, rows: list[Comparison], results: dict[str, Result]) -> str:
-    """Return a plot, its table, the ranges and the command that measures them."""
+    """Return a plot, its table and the command that measures them."""
     lines = TABLES[name]
     scenarios = dict.fromkeys(line.scenario for line in lines)
     command = f"`make bench ARGS='--only {' '.join(scenarios)}'`"
@@ -83,9 +83,7 @@ def _section(name: str, rows: list[Comparison], results: dict[str, Result]) -> s
                 " largest deviation of the control, which is an identical second pgq_sql."
             )
         )
-    parts.append(_origins(measured, results))
-    summary = "<details><summary>Ratios, ranges and command</summary>"
-    parts += [summary, tables.ranges(measured), f"Command: {command}", "</details>"]
+    parts.append(f"{_origins(measured, results)} Command: {command}")
     return "\n\n".join(parts)
 
 

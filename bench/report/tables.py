@@ -5,7 +5,6 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterable
 from decimal import Decimal
-from statistics import median
 
 from bench.harness.task_queues import PEERS
 from bench.report.layout import Measured
@@ -82,25 +81,16 @@ def _values(lines: Measured, names: list[str]) -> str:
 def against_baselines(lines: Measured) -> str:
     """Return a table that compares each case with another use of pgq_sql."""
     body = (
-        _cells(line.label, line.baseline, unit(row), number(row.ours), ratio(row.ratio))
+        _cells(
+            line.label,
+            line.baseline,
+            unit(row),
+            number(row.ours),
+            f"{ratio(row.ratio)} ({ratio(min(row.ratios))} to {ratio(max(row.ratios))})",
+        )
         for line, [row] in lines.items()
     )
-    return _table(["Case", "Compared with", "Unit"], ["Value", "Ratio"], body)
-
-
-def ranges(lines: Measured) -> str:
-    """Return a table of the median, lowest and highest ratio of each row and of its control."""
-    body = []
-    for line, rows in lines.items():
-        for row in rows:
-            digits = "{:.2f}".format if row.controls else ratio
-            others = {line.baseline or row.peer: row.ratios, "the control": row.controls}
-            body += [
-                _cells(line.label, name, *map(digits, (median(each), min(each), max(each))))
-                for name, each in others.items()
-                if each
-            ]
-    return _table(["Work", "Compared with"], ["Ratio", "Lowest", "Highest"], body)
+    return _table(["Case", "Compared with", "Unit"], ["Value", "Ratio (range)"], body)
 
 
 def _cells(*cells: str) -> str:

@@ -6,6 +6,7 @@ from bench.scenarios import (
     bare_insert,
     calls,
     claimers,
+    commands,
     cost,
     disk,
     groups,
@@ -21,7 +22,6 @@ from bench.scenarios import (
     storage,
     task_cpu,
     task_options,
-    task_processes,
     tasks,
     transfer,
     waiting,
@@ -29,6 +29,7 @@ from bench.scenarios import (
 )
 
 SCENARIOS = [
+    *commands.SCENARIOS,
     *tasks.SCENARIOS,
     *cost.SCENARIOS,
     *steady.SCENARIOS,
@@ -42,7 +43,6 @@ SCENARIOS = [
     *steps.SCENARIOS,
     *task_cpu.SCENARIOS,
     *task_options.SCENARIOS,
-    *task_processes.SCENARIOS,
     *processes.SCENARIOS,
     *groups.SCENARIOS,
     *snapshot.SCENARIOS,

@@ -23,6 +23,7 @@ from bench.harness.server import Connection, Server
 from bench.harness.task_queues import (
     OURS,
     PROCRASTINATE,
+    RECOMMENDED,
     TASK_OPTIONS,
     TaskLibrary,
     TaskQueue,
@@ -33,20 +34,11 @@ from bench.scenarios import steady
 SECONDS = 60
 WARM_UP_SECONDS = 12
 """A worker sweeps after 5 s, and again 60 to 66 s later. The minute includes that second sweep."""
-SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day", "max_crashes": 6}'"""
-RECOMMENDED = replace(OURS, queue_settings=SETTINGS)
 CONTROL = "control"
 BUSY = "busy CPUs"
 """The percentage of the machine's CPU time that was not idle during a minute."""
-SERVER, WITHOUT_SWEEP = "server CPU time", "server CPU time without the sweep"
-TOTAL, LATENCY, WAL = "total CPU time", "pick-up latency", "WAL"
-UNITS = {
-    SERVER: "ms/job",
-    WITHOUT_SWEEP: "ms/job",
-    TOTAL: "ms/job",
-    LATENCY: "ms",
-    WAL: "bytes/job",
-}
+SERVER, TOTAL, LATENCY, WAL = "server CPU time", "total CPU time", "pick-up latency", "WAL"
+UNITS = {SERVER: "ms/job", TOTAL: "ms/job", LATENCY: "ms", WAL: "bytes/job"}
 
 
 @dataclass(frozen=True)
@@ -93,12 +85,8 @@ class Contender:
 
     def _counters(self) -> Round:
         [(wal,)] = self.monitor.execute("select pg_current_wal_insert_lsn() - '0/0'")
-        postmaster = cpu_time.parent(self.monitor.info.backend_pid)
-        server = cpu_time.cpu_seconds_with_descendants([postmaster])
         return {
-            SERVER: 1000 * server,
-            # A sweep has a temporary connection, whose server process ends within the minute.
-            WITHOUT_SWEEP: 1000 * (server - cpu_time.cpu_seconds_of_ended_children(postmaster)),
+            SERVER: 1000 * cpu_time.cpu_seconds_with_descendants([self.queue.server_pid]),
             TOTAL: 1000 * self.queue.cpu_seconds(),
             WAL: float(wal),
         }

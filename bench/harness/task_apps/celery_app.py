@@ -13,6 +13,7 @@ app = Celery("bench", broker=job.URL)
 app.conf.update(
     task_acks_late=True,
     task_ignore_result=True,
+    task_time_limit=job.TIMEOUT.total_seconds() if job.TIMEOUT else None,
     worker_prefetch_multiplier=128,  # Celery's guide to optimizing advises this for short tasks.
     worker_disable_rate_limits=True,
     worker_enable_remote_control=False,

@@ -3,14 +3,19 @@
 import asyncio
 import os
 import time
+from datetime import timedelta
 from functools import cache
 from pathlib import Path
 
 import psycopg
 
+from bench.harness.task_apps import orders
 from bench.harness.task_apps.starts import open_starts
 
 URL = os.environ["BENCH_URL"]
+ORDERS_URL = os.environ["BENCH_ORDERS_URL"]
+"""If set, the task is an ordinary one: it blocks, logs, writes a row and has a timeout."""
+TIMEOUT = timedelta(minutes=5) if ORDERS_URL else None
 SLEEP = float(os.environ["BENCH_SLEEP"])
 STARTS = open_starts(Path(os.environ["BENCH_STARTS"]))
 ADDRESS = "customer@example.com"
@@ -23,9 +28,11 @@ SLOTS = 16
 
 
 def handle(number: int, address: str) -> None:
-    """Record the start of the job, and sleep."""
+    """Record the start of the job, and do the scenario's work, if any."""
     assert address == ADDRESS
     STARTS[number] = time.monotonic()
+    if ORDERS_URL:
+        orders.process(ORDERS_URL, number, address)
     if SLEEP:
         time.sleep(SLEEP)
 

@@ -30,7 +30,7 @@ handler: Callable[[int, str], object] = handle_with_result if job.HAS_RESULT els
 if job.HAS_OPTIONS:
     task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(handler)
 else:
-    task = tasks.task(queue="bench")(handler)
+    task = tasks.task(queue="bench", timeout=job.TIMEOUT)(handler)
 
 
 def install() -> None:

@@ -1,4 +1,4 @@
-"""procrastinate with an async task, which saves a thread switch, and a synchronous producer."""
+"""procrastinate with a synchronous producer."""
 
 from functools import cache
 from typing import Any
@@ -13,7 +13,8 @@ CONCURRENCY = job.SLOTS if job.SLEEP else 8
 app = procrastinate.App(
     connector=procrastinate.PsycopgConnector(conninfo=job.URL, min_size=4, max_size=CONCURRENCY)
 )
-task = app.task(name="handle")(job.async_handle)
+# An async task saves a thread switch, but must not block.
+task = app.task(name="handle")(job.handle if job.ORDERS_URL else job.async_handle)
 
 
 @cache

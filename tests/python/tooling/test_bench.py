@@ -14,7 +14,7 @@ from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import layout, page, results, tables
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS, cost, steps
+from bench.scenarios import SCENARIOS, commands, cost, steps
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def test_stored_results_belong_to_scenarios():
 def test_each_line_of_the_pages_names_a_row_and_stands_once():
     rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
     lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
-    summary = [*layout.HEADLINES, *layout.CONTESTS]
+    summary = [*layout.HEADLINES, *(line for sentence in layout.CONTESTS for line in sentence)]
     assert set(lines) | {(line.scenario, line.work) for line in summary} <= rows
     assert len(set(lines)) == len(lines)
 
@@ -43,7 +43,7 @@ def test_each_line_of_the_pages_names_a_row_and_stands_once():
 def test_report_combines_runs_and_shows_losses(tmp_path):
     rounds = [{"pgq_sql": n, "pgmq": 100} for n in (50, 90, 60)]
     results.save(tmp_path, "life-1", {"environment": "Monday.", "rounds": rounds})
-    rounds = [{"fifo": 3, "fifo, empty": 2}]
+    rounds = [{"fifo": n, "fifo, empty": 2} for n in (3, 2, 5)]
     results.save(tmp_path, "held-group", {"environment": "Tuesday.", "rounds": rounds})
     rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker, 1 queue": 20}]
     results.save(tmp_path, "idle", {"environment": "Wednesday.", "rounds": rounds})
@@ -52,14 +52,31 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
     text = (tmp_path / "docs/performance.md").read_text()
     assert {
         "| Enqueue, claim and ack 1 job (jobs/s) | 60.0 | 100 |",
-        "| Enqueue, claim and ack 1 job | pgmq | 0.60 | 0.50 | 0.90 |",
-        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | 1.5 |",
+        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00"
+        " | 1.5 (1.0 to 2.5) |",
     } <= set(text.splitlines())
     assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
-    assert "ahead in: single jobs in SQL (pgmq)." in (tmp_path / "README.md").read_text()
+    assert "\nSingle jobs in SQL are faster with pgmq.\n" in (tmp_path / "README.md").read_text()
     plots = {f"plots/{path.name}" for path in (tmp_path / "docs/plots").iterdir()}
     assert (
         plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
+    )
+
+
+def test_readme_leads_with_the_command_that_it_recommends(tmp_path):
+    rates = [
+        {"pgq_sql": n, "Celery": 500, "Dramatiq": 800, "procrastinate": 300} for n in (700, 900)
+    ]
+    rounds = [{f"{name}, {commands.RATE}": n for name, n in each.items()} for each in rates]
+    results.save(tmp_path, "commands", {"environment": "", "rounds": rounds})
+    results.save(tmp_path, "cost", cost_result([3], control=2))
+    _, readme = page.render(tmp_path).values()
+    [command] = re.findall(r"In production, run (`.*?`)", readme)
+    first = " ".join(readme.partition("## Performance")[2].split("\n* ")[1].split())
+    assert first.startswith(command)
+    assert first.endswith(
+        "**800 jobs/s**, against 500 for Celery and 300 for procrastinate,"
+        " with no measurable difference from Dramatiq."
     )
 
 
@@ -94,8 +111,8 @@ def test_only_a_measurable_difference_is_published(tmp_path, peer_values, contro
     assert ("| 10 jobs/s (ms/job ↓) | 2.00 |" in text) == shown
     assert (tmp_path / "docs/plots/server_cpu.png").exists() == shown
     assert ("no measurable difference" in text) != shown
-    assert ("no measurable difference" in readme) != shown
-    assert ("Others are ahead" in readme) == behind
+    assert ("no measurable difference" in " ".join(readme.split())) != shown
+    assert ("less CPU time with procrastinate" in readme) == behind
     assert "**2.00 ms/job**" in readme
 
 
@@ -178,6 +195,25 @@ def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
         queue = task_queues.TaskQueue(stack, bench_server, task_queues.OURS, jobs=1)
         with pytest.raises(RuntimeError, match="pgq_sql did not finish its jobs"):
             queue.wait_until_finished(1)
+
+
+@pytest.mark.slow
+def test_lost_or_repeated_work_fails_the_run(bench_server, monkeypatch):
+    monkeypatch.setattr(commands, "TIMEOUT", 0)
+    with ExitStack() as stack:
+        contender = commands.Contender(stack, bench_server, commands.THREADS)
+        contender.offer([0, 0])
+        contender.verify()
+
+        log = contender.worker.log
+        log.write_text(log.read_text().replace("order 1 reached step 4", "order 1 reached step 3"))
+        with pytest.raises(RuntimeError, match="lost or repeated log lines"):
+            contender.verify()
+
+        with contender.database.connect() as conn:
+            conn.execute("update orders set number = 0")
+        with pytest.raises(RuntimeError, match="lost or repeated rows"):
+            contender.verify()
 
 
 def test_task_libraries_are_skipped_with_a_message(monkeypatch, capsys):

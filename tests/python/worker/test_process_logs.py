@@ -37,7 +37,7 @@ def test_each_line_before_a_kill_arrives(client, caplog):
 
 def test_a_slow_record_of_the_failure_does_not_count_towards_the_timeout(client, monkeypatch):
     class SlowHandler(logging.Handler):
-        def emit(self, record):
+        def emit(self, _record):
             time.sleep(1.5)
 
     monkeypatch.setattr(logging.getLogger("pgq_sql"), "handlers", [SlowHandler(logging.ERROR)])
