@@ -33,12 +33,12 @@ def summary(results: dict[str, Result]) -> str:
 
 
 def _figures(rows: list[Comparison]) -> str:
-    parts = [f"**{number(rows[0].ours)} {rows[0].unit}**"]
-    if others := [f"{number(row.theirs)} for {row.peer}" for row in rows if not row.within_noise]:
-        parts.append(f"against {_listed(others)}")
+    text = f"**{number(rows[0].ours)} {rows[0].unit}**"
     if equals := [row.peer for row in rows if row.within_noise]:
-        parts.append(f"with no measurable difference from {_listed(equals)}")
-    return ", ".join(parts)
+        text += f" (no measurable difference from {_listed(equals)})"
+    if others := [f"{number(row.theirs)} for {row.peer}" for row in rows if not row.within_noise]:
+        text += f", against {_listed(others)}"
+    return text
 
 
 def _who_is_ahead(lines: list[Line], rows: list[Comparison]) -> str:

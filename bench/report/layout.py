@@ -74,15 +74,11 @@ HEADLINES = {
 CONTESTS = [
     [
         replace(TASK_ENQUEUE, label="a producer enqueues tasks faster"),
-        replace(LIFE, label="single jobs in SQL are faster"),
+        Line("its first enqueue on a connection costs less", "task-options", task_options.NEW),
     ],
     [
+        replace(LIFE, label="single jobs in SQL are faster"),
         _cost("at 10 jobs/s the server uses less CPU time", cost.SERVER),
-        Line(
-            "at 1,000 jobs/s the whole machine uses less CPU time",
-            "task-latency",
-            "1,000 tasks/s offered: CPU time per job",
-        ),
     ],
     [
         Line("no-op jobs run faster", "worker", "Worker, no-op jobs"),
@@ -184,6 +180,14 @@ TABLES = {
             "round robin: start of a new group",
             "1,000 ready jobs",
         ),
+    ],
+    "processes": [
+        Line(
+            "CPU-bound jobs in 2 processes",
+            "processes",
+            "CPU-bound jobs in 2 processes",
+            "1 process",
+        )
     ],
     "snapshot": [
         Line(

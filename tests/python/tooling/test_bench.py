@@ -75,8 +75,8 @@ def test_readme_leads_with_the_command_that_it_recommends(tmp_path):
     first = " ".join(readme.partition("## Performance")[2].split("\n* ")[1].split())
     assert first.startswith(command)
     assert first.endswith(
-        "**800 jobs/s**, against 500 for Celery and 300 for procrastinate,"
-        " with no measurable difference from Dramatiq."
+        "**800 jobs/s** (no measurable difference from Dramatiq),"
+        " against 500 for Celery and 300 for procrastinate."
     )
 
 
@@ -112,7 +112,7 @@ def test_only_a_measurable_difference_is_published(tmp_path, peer_values, contro
     assert (tmp_path / "docs/plots/server_cpu.png").exists() == shown
     assert ("no measurable difference" in text) != shown
     assert ("no measurable difference" in " ".join(readme.split())) != shown
-    assert ("less CPU time with procrastinate" in readme) == behind
+    assert ("less CPU time with procrastinate" in " ".join(readme.split())) == behind
     assert "**2.00 ms/job**" in readme
 
 
