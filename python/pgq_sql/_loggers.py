@@ -33,6 +33,11 @@ def as_logging_frame(function: Function) -> Function:
     return function
 
 
+def is_logging_frame(file: str, line: int) -> bool:
+    """Return whether this line belongs to a function that `as_logging_frame` has changed."""
+    return file == logging.__file__ and line > _LINE_OFFSET
+
+
 def safe_logger(name: str) -> logging.Logger:
     """Return the logger of this name, which from now on reports errors instead of raising them."""
     logger = logging.getLogger(name)

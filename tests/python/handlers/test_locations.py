@@ -80,6 +80,25 @@ def test_a_task_of_the_other_kind_at_its_max_run_time(mode, client, caplog):
     assert located(caplog) == [called.__name__, task.__name__]
 
 
+class WaitingHandler(logging.Handler):
+    def emit(self, _record):
+        time.sleep(WAIT_TIMEOUT)
+
+
+def log_slowly(job):
+    logger = logging.getLogger("slow")
+    logger.addHandler(WaitingHandler())
+    logger.error("waiting")
+
+
+@in_runners("processes")
+def test_a_log_call_shows_only_lines_that_exist(mode, client, caplog):
+    client.enqueue("q")
+    mode.run(client, Consumer(log_slowly, timeout=SECOND))
+    assert located(caplog) == ["emit", "log_slowly"]
+    assert not re.search(r"\.py:\d{6}", caplog.text)
+
+
 def prüfe(job):
     re.match(r"(a+)+$", "a" * 100 + "secret")
 

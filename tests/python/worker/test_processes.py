@@ -28,7 +28,15 @@ from pgq_sql.metrics import timed
 from pgq_sql.tracing import traced
 from support.apps import process_app as app
 from support.postgres.servers import ROOT, wait_until
-from support.worker.workers import SECOND, WAIT_TIMEOUT, force_prefetch, messages, running, states
+from support.worker.workers import (
+    SECOND,
+    WAIT_TIMEOUT,
+    force_prefetch,
+    messages,
+    running,
+    set_timings,
+    states,
+)
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
 slow = pytest.mark.slow
@@ -237,6 +245,17 @@ handlers = lambda: {"q": Consumer(lambda job: None, timeout=timedelta(seconds=1)
 worker = Worker(Client(DSN), handlers(), processes=2)
 if __name__ == "__main__":
     print(worker.run(until_idle=True))""",
+    "few descriptors": """
+import resource
+if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (40, 1000))
+    print(Worker(Client(DSN), {"q": transaction}, processes=4).run(until_idle=True))""",
+    "colon in a module's name": """
+import sys
+sys.modules["plugin:x"] = time
+HANDLERS = {"q": lambda job: None}
+if __name__ == "__main__":
+    print(Worker(Client(DSN), HANDLERS, processes=1).run(until_idle=True))""",
     "pool": """
 client = Client(ConnectionPool(DSN, open=True))
 if __name__ == "__main__":
@@ -289,7 +308,8 @@ def test_a_signal_to_every_process_drains(client, conn, number):
 def test_an_ack_does_not_wait_for_the_jobs_behind_it(client, conn, monkeypatch):
     """While prefetched jobs wait, the worker collects settlements, but only for a short time."""
     force_prefetch(monkeypatch, 10)
-    client.enqueue_many("q", ["pid"] * 3 + ["hang"] + ["pid"] * 20, max_attempts=2)
+    set_timings(monkeypatch, settle_interval=0.5)
+    client.enqueue_many("q", ["transaction", "pid", "pid", "hang"] + ["pid"] * 20, max_attempts=2)
     worker = Worker(client, app.HANDLERS, processes=1, drain_timeout=0 * SECOND)
     with running(worker):
         effects(conn)

@@ -48,7 +48,9 @@ def bad_exception(job):
 
 
 def logs(job):
-    logging.getLogger("app").info("job %s", "ran", extra={"lock": threading.Lock()})
+    cycle = []
+    cycle.append(cycle)
+    logging.getLogger("app").info("job %s", "ran", extra={"lock": threading.Lock(), "cycle": cycle})
 
 
 def log_and_die(job):

@@ -18,6 +18,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
+from ..._loggers import is_logging_frame
 from .._runtime._log import log_job
 from ._held_job import HeldJob, current_work
 from ._traceback import INSTALLED, MAX_FRAMES, STANDARD, is_library
@@ -34,7 +35,7 @@ class Frame(NamedTuple):
     """One entry of a stack. Every stack in this module begins with the innermost frame."""
 
     file: str
-    line: int | str
+    line: int
     function: str
 
 
@@ -68,7 +69,9 @@ def locate(jobs: Sequence[HeldJob]) -> str:
     thread, task = runs_in
     try:
         frames = _thread_frames(thread) if task is None else _task_frames(thread, task())
-        stack = [Frame(one.f_code.co_filename, one.f_lineno, one.f_code.co_name) for one in frames]
+        stack = [
+            Frame(one.f_code.co_filename, one.f_lineno or 0, one.f_code.co_name) for one in frames
+        ]
     except Exception:
         return ""  # the attributes of an awaitable can run the application's code
     return describe_stack(stack)
@@ -96,7 +99,7 @@ def describe_stack(stack: Sequence[Frame]) -> str:
 
 def is_ours(frame: Frame) -> bool:
     """Return whether the frame runs code of this package."""
-    return frame.file.startswith(_PACKAGE_FOLDER)
+    return frame.file.startswith(_PACKAGE_FOLDER) or is_logging_frame(frame.file, frame.line)
 
 
 def _handler_frames(stack: Sequence[Frame]) -> list[Frame]:

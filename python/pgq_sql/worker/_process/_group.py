@@ -28,13 +28,28 @@ from {package}._child import main
 if collects: gc.enable()
 main(*{descriptors})"""
 CHECK_INTERVAL = 1.0
-"""Seconds between checks for the end of a busy child whose socket another process holds open."""
+"""Seconds between checks of a child that is not idle. Its end causes no event if another process
+holds its socket open."""
+DESCRIPTORS = 20
+"""The most file descriptors that the parent needs for a child. It keeps half after the start."""
 EXIT_TIMEOUT = 10.0
 """Seconds that a child gets for its threads and exit handlers."""
 ORPHAN_TIMEOUT = 1.0
 """Seconds to wait for the other processes of a killed group."""
 LOG_TIMEOUT = 1.0
 """Seconds to wait for a log handler that is emitting the last record of a child."""
+
+
+def reserve_descriptors(children: int) -> None:
+    """Raise the soft limit on open files if this many children could use more than half of it."""
+    import resource  # Windows lacks this module
+
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    needed = children * DESCRIPTORS
+    if soft != resource.RLIM_INFINITY and needed > soft / 2:
+        raised = soft + needed if hard == resource.RLIM_INFINITY else min(soft + needed, hard)
+        with suppress(ValueError, OSError):  # the system may have a lower limit of its own
+            resource.setrlimit(resource.RLIMIT_NOFILE, (raised, hard))
 
 
 class ProcessGroup:

@@ -94,7 +94,7 @@ class _Loaders:
     def _places(self, value: object) -> Iterator[tuple[str, str]]:
         """Yield the path and the key of each place where a module has this object."""
         for source in self._modules.get(id(value), ()):
-            for path, root in _roots(source):
+            for path, root in self._roots(source):
                 members = _members(root, self._queues)
                 yield from ((path, key) for key, member in members.items() if member is value)
 
@@ -106,20 +106,19 @@ class _Loaders:
         """
         found = defaultdict(list)
         for source in (*self._application.references, *sys.modules.copy()):
-            members = (_members(root, self._queues) for _, root in _roots(source))
+            members = (_members(root, self._queues) for _, root in self._roots(source))
             for identity in {id(member) for one in members for member in one.values()}:
                 found[identity].append(source)
         return found
 
-
-def _roots(source: str) -> Iterator[tuple[str, object]]:
-    """Yield the path and the object of a reference, or those of each name in a module."""
-    if ":" in source:
-        yield source, _resolve(source)
-    elif issubclass(type(module := sys.modules.get(source)), ModuleType):
-        # vars() would load a lazily imported module.
-        for name, root in object.__getattribute__(module, "__dict__").copy().items():
-            yield f"{source}:{name}", root
+    def _roots(self, source: str) -> Iterator[tuple[str, object]]:
+        """Yield the path and the object of a reference, or those of each name in a module."""
+        if source in self._application.references:
+            yield source, _resolve(source)
+        elif issubclass(type(module := sys.modules.get(source)), ModuleType):
+            # vars() would load a lazily imported module.
+            for name, root in object.__getattribute__(module, "__dict__").copy().items():
+                yield f"{source}:{name}", root
 
 
 def _client_recipe(client: Any) -> Callable[[], object]:

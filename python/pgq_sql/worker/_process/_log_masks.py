@@ -204,6 +204,17 @@ def _copy(values: Values) -> Values:
     copy = values | {"args": None}
     is_flat = _SCALARS.issuperset(map(type, copy.values())) and set(map(type, copy)) == {str}
     if not is_flat:
-        copy = json.loads(json.dumps(copy, default=str, skipkeys=True))
+        fields = {name: _json_value(one) for name, one in copy.items()}
+        copy = json.loads(json.dumps(fields, skipkeys=True))  # converts the names
     copy["args"] = tuple(values.get("args") or ())  # `values_of` keeps only scalar arguments
     return copy
+
+
+def _json_value(value: object) -> object:
+    if type(value) in _SCALARS:
+        return value
+    try:
+        return json.loads(json.dumps(value, default=str, skipkeys=True))
+    except Exception:
+        # The value is cyclic or has no text. That must not cost the record, which may not show it.
+        return f"<{type(value).__name__}>"

@@ -61,7 +61,10 @@ def read_location(descriptor: int) -> str:
 
 
 def _parse(text: str) -> list[Frame]:
-    return [Frame(*map(_unescaped, fields)) for fields in _FRAME.findall(text)]
+    return [
+        Frame(_unescaped(file), int(line) if line.isdigit() else 0, _unescaped(function))
+        for file, line, function in _FRAME.findall(text)
+    ]
 
 
 def _unescaped(text: str) -> str:

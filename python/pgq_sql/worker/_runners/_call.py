@@ -45,7 +45,8 @@ class HandlerCall:
     """The monotonic time at which to report a handler that continues after losing its jobs."""
     is_reported: bool = False
     has_returned: object = False
-    """For a child process, a shared flag that replaces `RunnerEvents.returned` and its message."""
+    """For a child process, the shared flag that the child sets when the handler ends. It saves a
+    message for each call, and is valid until this call has finished."""
     is_out_of_time: bool = False
     """Whether the handler has reached its `timeout` or its jobs' `max_run_time`."""
     executor: Any = None
