@@ -68,15 +68,18 @@ class ProcessGroup:
             calls, their_calls = map(stack.enter_context, socket.socketpair())
             notices, their_notices = map(stack.enter_context, socket.socketpair())
             logs, their_logs = map(stack.enter_context, socket.socketpair())
-            flag_files = [stack.enter_context(SharedFlag.new_file()) for _ in range(2)]
+            started = stack.enter_context(SharedFlag.new_file())
+            returned = stack.enter_context(SharedFlag.new_file())
             dump_file = stack.enter_context(unnamed_file())
             stack.callback(self._read_dump, dump_file.fileno())
             self._waker, wakeups = map(stack.enter_context, socket.socketpair())
             self._waker.setblocking(False)
             self._calls, self._notices = Channel(calls, wakeups), Channel(notices)
-            self.started, self.returned = (SharedFlag(one.fileno()) for one in flag_files)
-            """Set by the child when it starts a call, and when the handler has ended."""
-            theirs = their_calls, their_notices, their_logs, *flag_files
+            self.started = SharedFlag(started.fileno())
+            """Set by the child when it starts a call."""
+            self.returned = SharedFlag(returned.fileno())
+            """Set by the child when the call's handler has ended."""
+            theirs = their_calls, their_notices, their_logs, started, returned
             descriptors = [one.fileno() for one in (*theirs, dump_file)]
             self._monitor = stack.enter_context(start_monitor())
             stack.callback(self._kill_remaining)
