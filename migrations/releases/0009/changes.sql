@@ -1315,7 +1315,7 @@ set jit = off
 as $$
 declare
   max_errors constant integer := 5000;
-  errors integer;
+  errors bigint;
   candidates bigint[];
 begin
   -- The error histories lead to a retry even if it waits in the middle of a backlog. Their index
