@@ -12,7 +12,7 @@ EXPECTED_ASPECTS = ("jobs", "results", "progress", "errors", "steps", "rows", "n
 
 PERMITTED = {
     "stop": (
-        ("howto/timeouts.md", "At the timeout, the worker cancels a coroutine."),
+        ("howto/timeouts.md", "Without children, it cancels a coroutine."),
         ("howto/timeouts.md", "It cannot stop a sync handler that runs in a thread"),
         ("howto/workers.md", "Kills the child"),
         ("howto/processes.md", "`finally` blocks do not run"),
