@@ -204,8 +204,9 @@ def _copy(values: Values) -> Values:
     copy = values | {"args": None}
     is_flat = _SCALARS.issuperset(map(type, copy.values())) and set(map(type, copy)) == {str}
     if not is_flat:
+        # The second pass turns the names into plain strings. They can be members of an enum.
         fields = {name: _json_value(one) for name, one in copy.items()}
-        copy = json.loads(json.dumps(fields, skipkeys=True))  # converts the names
+        copy = json.loads(json.dumps(fields, skipkeys=True))
     copy["args"] = tuple(values.get("args") or ())  # `values_of` keeps only scalar arguments
     return copy
 
@@ -216,5 +217,5 @@ def _json_value(value: object) -> object:
     try:
         return json.loads(json.dumps(value, default=str, skipkeys=True))
     except Exception:
-        # The value is cyclic or has no text. That must not cost the record, which may not show it.
+        # The value is cyclic or has no text. The rest of the record must still be logged.
         return f"<{type(value).__name__}>"
