@@ -157,7 +157,29 @@ def test_schedules(conn, app):
     app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)
 
     names = conn.execute("select name from pgq_sql.schedules order by 1").fetchall()
-    assert names == [("carts of shop 7",), ("delete_carts",), ("hourly",)]
+    expected = ["billing", "carts of shop 7", "cleanup", "delete_carts", "hourly"]
+    assert [name for (name,) in names] == expected
+
+
+@pytest.mark.parametrize(("name", "period", "runs"), [("cleanup", 60, 1), ("billing", 3600, 11)])
+def test_a_schedule_after_ten_failed_ticks(client, conn, app, name, period, runs):
+    def settle(call):
+        query = f"select pgq_sql.{call} from pgq_sql.claim('default', 'me', 100)"
+        return conn.execute(query).rowcount
+
+    start = "timestamptz '2030-01-01 00:00:01Z'"
+    set_clock(conn, start, 0)
+    client.alter_queue("default", retry_for=timedelta(days=1))
+    run_python("schedules.md", app)
+    app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)
+    conn.execute("select pgq_sql.unschedule(name) from pgq_sql.schedules where name <> %s", [name])
+
+    for tick in range(1, 11):
+        set_clock(conn, start, tick * period)
+        assert settle("retry(job_id, token)") == 1
+
+    set_clock(conn, start, 11 * period)
+    assert [settle("ack(job_id, token)") for _ in range(runs + 1)] == [1] * runs + [0]
 
 
 @pytest.mark.parametrize("failing", ["reserve", "charge", None])

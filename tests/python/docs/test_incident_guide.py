@@ -71,6 +71,22 @@ def test_the_database_is_down(database, dead):
     assert "unrelated" not in output
 
 
+def test_jobs_were_enqueued_by_mistake(client, database):
+    for queue in "imports", "mails":
+        client.create_queue(queue)
+    client.enqueue("imports", group_key="acme")
+    client.enqueue("mails", headers={"task": "announce"})
+    client.enqueue("imports", "wanted", group_key="other")
+    client.enqueue("mails", "wanted", headers={"task": "send_receipt"})
+
+    for command in commands_of("Jobs were enqueued by mistake"):
+        pgq(database, *command, *(["--yes"] if command[0] == "cancel" else []))
+
+    client.enqueue("imports", "later", group_key="acme")
+    assert {job.payload for job in client.claim("imports", "me", n=9)} == {"wanted", "later"}
+    assert [job.payload for job in client.claim("mails", "me", n=9)] == ["wanted"]
+
+
 @pytest.fixture
 def process_worker(client, database, tmp_path):
     """Runs APP, with no backoff so that the test is quick."""

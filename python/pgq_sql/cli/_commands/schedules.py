@@ -137,6 +137,9 @@ def add(
 ) -> Result:
     """Create a schedule, or replace the schedule with this name.
 
+    If a schedule is frequent and its next run does the same work, pass --overlap skip and
+    --max-attempts 1. Otherwise its jobs accumulate while they fail.
+
     For more options, call schedule() in SQL or Python.
     """
     when: dict[str, Any] = {"cron": cron, "every": every, "timezone": timezone}
