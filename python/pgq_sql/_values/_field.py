@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from decimal import Decimal
-from functools import partial
+from functools import cached_property, partial
 from types import GenericAlias
 from typing import Any
 
@@ -22,7 +22,7 @@ except ModuleNotFoundError as error:
         "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[standard]'", name=error.name
     ) from error
 
-from . import _unset
+from . import _ignored, _unset
 from ._comparison import Comparison
 from ._dumps import dump_alike
 from ._equality import contains, without_records
@@ -149,6 +149,20 @@ class Field:
             raise InvalidArgument(f"{self.label}: send a Decimal of over 15 digits as a string")
         return decoded
 
+    @property
+    def may_ignore_fields(self) -> bool:
+        """Whether `ignored_fields` can find any."""
+        return self._find_ignored is not None
+
+    def ignored_fields(self, data: object) -> list[str]:
+        """Return the paths of the fields that `decode` ignores in a JSON value."""
+        try:
+            paths = self._find_ignored([data]) if self._find_ignored else None
+        except RecursionError:  # pydantic needs no Python frames for a deeply nested value
+            return []
+        # Each path begins with the index in the adapter's list.
+        return [path.removeprefix(".*") for path in paths] if paths else []
+
     def check_loaded(self, encoded: object, loaded: object) -> None:
         """Raise unless what a client's own `dumps` and `loads` made of a JSON value is as good."""
         if Comparison(None).difference(encoded, loaded):
@@ -156,6 +170,10 @@ class Field:
                 self._require_same(self.decode(encoded), self.decode(loaded))
             except InvalidArgument:
                 raise InvalidArgument(f"{self.label}: {_CHANGED_BY_CLIENT}") from None
+
+    @cached_property
+    def _find_ignored(self) -> _ignored.Finder | None:
+        return _ignored.finder(self._adapter.core_schema)
 
     def _dump(self, value: object) -> object:
         return self._adapter.dump_python(

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from inspect import Parameter
+from threading import Lock
 from types import NoneType
 from typing import Any
 
@@ -49,6 +50,9 @@ class Codec:
         self._named = [one.name for one in named]
         self._positional = [one.name for one in named if one.kind is not one.KEYWORD_ONLY]
         self._required = {one.name for one in named if one.default is _EMPTY}
+        self.may_ignore_fields = False
+        """Whether any argument so far has a type for which `first_ignored_fields` is needed."""
+        self._reported = Lock()  # never released, so that only one thread reports
         # An optional parameter needs a field only if a call passes it, so it may have any type.
         self._field = lru_cache(1024)(self._new_field)
         for key in sorted(self._required, key=self._named.index):
@@ -125,6 +129,19 @@ class Codec:
             first = [found.pop(key, self._parameters[key].default) for key in self._positional]
             found[ARGS] = [*first, *self._field(ARGS).decode(rest)]
         return found
+
+    def first_ignored_fields(self, payload: Mapping[str, object]) -> list[str]:
+        """Return the fields that `decode` has ignored, for the first payload that has any."""
+        if self._reported.locked():
+            return []
+        found = {
+            # The keys of `**kwargs` may be values, so they get the parameter's name.
+            self._parameter(key).name + path
+            for key, one in payload.items()
+            if key != ARGS or one  # `decode` accepts an empty `ARGS` without such a parameter
+            for path in self._field(key).ignored_fields(one)
+        }
+        return sorted(found) if found and self._reported.acquire(blocking=False) else []
 
     def omitted_defaults(self, payload: Mapping[str, object]) -> dict[str, object]:
         """Return the defaults of the arguments that a payload lacks, if they convert to JSON."""
@@ -206,7 +223,7 @@ class Codec:
             annotation = annotation_of(self._name, self._function, parameter.name, Any)
             if parameter.kind in _VARIADIC:
                 annotation = of_variadic(annotation, None if key == ARGS else key)
-            return TaskField(label, annotation)
+            field = TaskField(label, annotation)
         except TypeError as error:
             known = for_type(self._annotation(key))
             if key in self._required:
@@ -217,6 +234,9 @@ class Codec:
                 raise self._unexpected(key) from error
             hint = "Omit the argument, or give the parameter a type that converts to JSON."
             raise InvalidArgument(str(error), hint=known or hint) from error
+        if field.may_ignore_fields:
+            self.may_ignore_fields = True
+        return field
 
     def _unexpected(self, key: str) -> InvalidArgument:
         return InvalidArgument(f"{self._label}: got an unexpected keyword argument {key!r}")

@@ -112,9 +112,12 @@ def _calling(
     if (task := tasks.get(name)) is None:
         raise _postpone_unknown(job, name)
     try:
-        arguments = task._codec().decode(job.payload)
+        codec = task._codec()
+        arguments = codec.decode(job.payload)
     except InvalidArgument as error:
         raise DeadLetter(str(error)) from None
+    if isinstance(codec, Codec) and codec.may_ignore_fields:
+        _warn_of_ignored_fields(job, codec)
     if "failure" in arguments:
         arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
     job._state.convert_result = partial(_result_of, task)
@@ -123,6 +126,17 @@ def _calling(
         yield task, partial(task._consumer.handler, *arguments.pop(ARGS, ()), **arguments)
     finally:
         running_job.reset(token)
+
+
+def _warn_of_ignored_fields(job: HeldJob, codec: Codec) -> None:
+    if paths := codec.first_ignored_fields(job.payload):
+        log_job(
+            logging.WARNING,
+            job,
+            "ignored stored fields that the task's types do not declare: %.500s; check that the"
+            " producer and the worker run the same release (logged once for each task)",
+            ", ".join(map(repr, paths)),
+        )
 
 
 def _omitted(
