@@ -24,6 +24,10 @@ HINT = (
     "Define the handlers and the client at module level, and run the worker under"
     ' `if __name__ == "__main__"`.'
 )
+CHANGED_FILES_HINT = (
+    "The application's files may have changed since the worker started, because an earlier child"
+    " could load them. Restart the worker, and deploy each release to a directory of its own."
+)
 
 
 def loader_for(application: Application) -> Callable[[], Application]:
