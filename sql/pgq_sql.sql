@@ -303,9 +303,10 @@ set local pgq_install.added_functions = '{
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
 "_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
-"_commit_check_interval()", "_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
-"_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
-"_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
+"_commit_check_interval()", "_complete_request(queue,job_request)",
+"_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
+"_copy_errors(bigint,bigint)", "_count_deaths(text,bigint,timestamp with time zone)",
+"_count_declined_lock()", "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
 "_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
 "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
@@ -450,8 +451,9 @@ set local pgq_install.added_functions = '{
 "_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
 "_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
 "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
-"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -2367,7 +2369,8 @@ comment on column schedule_owner.digest is 'Hash of the declared definition.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
+  '_confirm_pruning advances that time during the rollout.';
 
 -- pruned_pause: the schedules that were paused when declare_schedules pruned them. Only an admin
 -- may end a pause, so a schedule that is created again with one of these names is paused.
@@ -4181,6 +4184,7 @@ begin
     '_column_write_privileges()',
     '_commit_check_interval()',
     '_complete_request(queue,job_request)',
+    '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_copy_errors(bigint,bigint)',
     '_count_by_error(jsonb,integer)',
     '_count_deaths(text,bigint,timestamp with time zone)',
@@ -4576,6 +4580,7 @@ begin
     'eger,text[])',
     '_misfire_window(text,interval)',
     '_missing_follow_up_queues(integer)',
+    '_missing_schedules(timestamp with time zone)',
     '_move_group_cursor(bigint,bigint,text)',
     '_move_to_dead(bigint[],text,text[],bigint[])',
     '_must_wait(bigint,text)',
@@ -22564,6 +22569,38 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
+-- _confirm_pruning: records that an application has again applied a list without the schedules
+-- that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.
+--
+-- Locks:  the rows of schedule_owner that change. The caller has locked schedule_declaration.
+-- Raises: nothing.
+create or replace function _confirm_pruning(
+  list schedule_declaration,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  update schedule_owner o set changed_at = clock
+  where o.state = 'pruned' and o.changed_at < clock
+    and _is_same_application(list, o.application, o.queues)
+    and not exists (select from schedule s where s.name = o.schedule)
+    and exists (
+      select from schedule_declaration d
+      where d.application = o.application and o.schedule = any (d.schedules)
+        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
+        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
+        -- Under a shared name, a list without a common schedule belongs to another service.
+        and (not name_is_shared or d.schedules && list.schedules));
+end
+$$;
+
+comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+
 -- _declaration_status: returns whether a list's outline is in force, and when the list was last
 -- replaced, if ever. The outline is everything except payloads and headers.
 --
@@ -23217,74 +23254,6 @@ return interval '1 hour';
 
 comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
 
--- _schedule_findings: returns the findings of doctor about schedules.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _schedule_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'error', 'schedule fails', format('schedule "%s"', s.name),
-    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  where s.last_error is not null
-    or not exists (select from queue q where q.name = s.queue and q.current);
-
-  return query
-  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
-    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
-      'minute run: select %I.sweep();', current_schema())
-  from schedule s
-  where s.due_at < clock - interval '2 minutes'
-  group by s.queue;
-
-  return query
-  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
-    format('application "%s" no longer declares it, but it still exists', o.application),
-    format('Start a worker with --prune-schedules, or run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  -- Equal times mean that no direct call of schedule has changed it since its declaration.
-  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared';
-
-  return query
-  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
-    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
-      case o.state when 'pruned' then 'pruned' else 'declared' end,
-      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
-      'or call declare_schedules. If the application no longer declares the schedule, run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
-  from schedule s
-  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
-  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
-  -- created later is not reported.
-  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
-
-  return query
-  select 'warning', 'refused schedules', format('application "%s"', d.application),
-    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
-      'or call declare_schedules with force.'
-  from schedule_declaration d
-  where d.refused_at > clock - interval '1 day'
-  group by d.application;
-end
-$$;
-
-comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
-
 -- _schedule_from_json: calls schedule with the arguments in a JSON object.
 --
 -- Locks:  as schedule.
@@ -23496,6 +23465,7 @@ begin
   if not refused then
     perform _record_declaration(
       list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _confirm_pruning(list, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -40562,6 +40532,43 @@ return format('To list the jobs, run: select * from %I.find_jobs(%L);', current_
 
 comment on function _listing_hint is 'Private: returns the end of a hint, which lists the jobs that a finding concerns.';
 
+-- _missing_schedules: returns the pruned schedules that a rollback has not restored.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An old worker is refused in a rollout too. After a rollback, however, no worker has
+--         applied the new list since the refusal, and the last one that did apply it has stopped.
+--         A declaration does not name its worker, so the time of the first report identifies it.
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    -- A worker that started since then is running, but the worker that applied the list is not.
+    and least(o.changed_at + report_delay, d.refused_at) < (
+      select min(w.first_seen_at) from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= o.changed_at)
+  group by o.schedule, o.application;
+end
+$$;
+
+comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
+
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
 -- Locks:  none.
@@ -40911,6 +40918,100 @@ end
 $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
+
+-- _schedule_findings: returns the findings of doctor about schedules.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  -- Ticks fire slightly early, and a small correction of the clock needs no action.
+  soon constant timestamptz := clock + interval '1 minute';
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
+
+  return query
+  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
+    format('application "%s" pruned it, and a worker that declares it was refused at %s',
+      m.application, m.refused_at),
+    'Restart one worker of the application. Its schedules are no longer refused.'
+  from _missing_schedules(clock) m;
+
+  return query
+  select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
+    format('no tick fires until %s', s.tick_at),
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
+  from schedule s
+  -- CASE computes a tick only for schedules that may be ahead.
+  where case
+    when s.paused or s.tick_at <= soon then false
+    -- A tick that misfire_window drops advances the schedule without recording a time.
+    when greatest(s.last_run_at, s.last_skip_at, s.changed_at) > soon
+      or s.misfire_window is not null
+      then s.tick_at > _next_tick(s.times, s.every, s.timezone, soon)
+  end;
+end
+$$;
+
+comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
 
 -- _skipping_schedules: returns the schedules that have skipped their last three ticks, and have not
 -- enqueued a job for a minute.

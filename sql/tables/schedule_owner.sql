@@ -17,4 +17,5 @@ comment on column schedule_owner.digest is 'Hash of the declared definition.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
+  '_confirm_pruning advances that time during the rollout.';

@@ -2,5 +2,6 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {schedule_owner, comment}}');
 end $$;

@@ -93,6 +93,7 @@ begin
   if not refused then
     perform _record_declaration(
       list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _confirm_pruning(list, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock

@@ -8,6 +8,13 @@ from typing import NamedTuple, Protocol
 from .._job._held_job import HeldJob
 
 
+class Refusals(Protocol):
+    """Keeps warning about the schedules that the database refused at start-up."""
+
+    def start(self, refused: set[str]) -> None: ...
+    def close(self) -> None: ...
+
+
 class Reports(Protocol):
     """Reports the worker's state while it runs."""
 
@@ -35,8 +42,10 @@ class Advice(Protocol):
 class Services(NamedTuple):
     """The services of one run of a worker."""
 
-    declare: Callable[[Collection[str], bool], None]
-    """Runs before the first claim. It receives the queues, and whether they must exist."""
+    declare: Callable[[Collection[str], bool], set[str]]
+    """Runs before the first claim. It receives the queues, and whether they must exist. It
+    returns the names of the refused schedules."""
+    refusals: Refusals
     reports: Reports
     sweeps: Sweeps
     advice: Advice

@@ -50,6 +50,8 @@ class Timings:
     """The delay of the first report, which would otherwise compete with the first claim."""
     final_report_timeout: float = 0.5
     """The wait of a stopping worker for its final report."""
+    refusal_reminder: float = 300.0
+    """The time between the warnings about a refused schedule."""
     first_sweep: float = 5.0
     """The delay before a worker first asks whether a sweep is due."""
     long_call_timeout: float = 300.0

@@ -9,6 +9,7 @@ from dataclasses import fields
 from typing import Any
 
 from ..._db._conninfo import Connection
+from ...models import DeclaredSchedule
 from .._core._access import DatabaseAccess
 from .._core._features import Feature
 from .._earlier_schemas._schedules import schedule_each
@@ -17,6 +18,9 @@ from .._runtime._log import log
 
 _DEFAULT_NAME = "default:"
 """Tells `declare_schedules` that unrelated services may use the same application name."""
+
+_AS_DECLARED = {"unchanged", "payload updated", "undeclared"}
+"""The outcomes that another start of the same code can have after its schedules were applied."""
 
 _MESSAGES = {
     "created": (logging.INFO, "created or updated"),
@@ -47,32 +51,51 @@ _MESSAGES = {
 
 
 def declare_schedules(
-    access: DatabaseAccess, conn: Connection, queues: Collection[str], options: Options
-) -> None:
-    """Declare the schedules in one transaction."""
-    lists = list(_lists(queues, options))
-    if not lists:
-        return
-    client, outcomes = access.client, []
-    with conn.transaction():
-        if Feature.DECLARATIONS in access.features:
-            prefix = _DEFAULT_NAME if client.schema_version(conn=conn) >= "0004" else ""
-            for application, named, its_queues, schedules in lists:
-                outcomes += client.declare_schedules(
-                    application if named else prefix + application,
-                    [_arguments(one) for one in schedules],
-                    queues=its_queues,
-                    prune=options.prune_schedules,
-                    force=options.force_schedules,
-                    conn=conn,
-                )
-        else:
-            definitions = [_arguments(one) for one in options.schedules]
-            outcomes = schedule_each(client, conn, definitions, prune=options.prune_schedules)
+    access: DatabaseAccess, queues: Collection[str], options: Options
+) -> set[str]:
+    """Declare the schedules in one transaction, and return the names of the refused ones."""
+    if not any(_lists(queues, options)):
+        return set()
+    with access.connection() as conn, conn.transaction():
+        outcomes = _declare(access, conn, queues, options)
     for row in outcomes:
         if row.outcome in _MESSAGES:
             level, text = _MESSAGES[row.outcome]
             log.log(level, "schedule %s: %s", row.name, text)
+    return {row.name for row in outcomes if row.outcome == "refused"}
+
+
+def differing_schedules(
+    access: DatabaseAccess, queues: Collection[str], options: Options
+) -> set[str]:
+    """Return the names of the schedules that are not as declared, and change none of them."""
+    # A worker's role may be unable to read schedules, so it declares them and rolls back.
+    with access.connection() as conn, conn.transaction(force_rollback=True):
+        # The server's warnings would describe changes that do not take place.
+        conn.execute("set local client_min_messages = error")
+        outcomes = _declare(access, conn, queues, options)
+    return {row.name for row in outcomes if row.outcome not in _AS_DECLARED}
+
+
+def _declare(
+    access: DatabaseAccess, conn: Connection, queues: Collection[str], options: Options
+) -> list[DeclaredSchedule]:
+    client = access.client
+    if Feature.DECLARATIONS not in access.features:
+        definitions = [_arguments(one) for one in options.schedules]
+        return schedule_each(client, conn, definitions, prune=options.prune_schedules)
+    prefix = _DEFAULT_NAME if client.schema_version(conn=conn) >= "0004" else ""
+    outcomes = []
+    for application, named, its_queues, schedules in _lists(queues, options):
+        outcomes += client.declare_schedules(
+            application if named else prefix + application,
+            [_arguments(one) for one in schedules],
+            queues=its_queues,
+            prune=options.prune_schedules,
+            force=options.force_schedules,
+            conn=conn,
+        )
+    return outcomes
 
 
 def _lists(

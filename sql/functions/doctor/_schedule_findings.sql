@@ -10,6 +10,8 @@ set search_path from current
 as $$
 declare
   clock constant timestamptz := _now();
+  -- Ticks fire slightly early, and a small correction of the clock needs no action.
+  soon constant timestamptz := clock + interval '1 minute';
 begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
@@ -61,5 +63,29 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
+
+  return query
+  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
+    format('application "%s" pruned it, and a worker that declares it was refused at %s',
+      m.application, m.refused_at),
+    'Restart one worker of the application. Its schedules are no longer refused.'
+  from _missing_schedules(clock) m;
+
+  return query
+  select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
+    format('no tick fires until %s', s.tick_at),
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
+  from schedule s
+  -- CASE computes a tick only for schedules that may be ahead.
+  where case
+    when s.paused or s.tick_at <= soon then false
+    -- A tick that misfire_window drops advances the schedule without recording a time.
+    when greatest(s.last_run_at, s.last_skip_at, s.changed_at) > soon
+      or s.misfire_window is not null
+      then s.tick_at > _next_tick(s.times, s.every, s.timezone, soon)
+  end;
 end
 $$;

@@ -1,0 +1,34 @@
+-- _missing_schedules: returns the pruned schedules that a rollback has not restored.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An old worker is refused in a rollout too. After a rollback, however, no worker has
+--         applied the new list since the refusal, and the last one that did apply it has stopped.
+--         A declaration does not name its worker, so the time of the first report identifies it.
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    -- A worker that started since then is running, but the worker that applied the list is not.
+    and least(o.changed_at + report_delay, d.refused_at) < (
+      select min(w.first_seen_at) from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= o.changed_at)
+  group by o.schedule, o.application;
+end
+$$;
