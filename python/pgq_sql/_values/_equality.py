@@ -1,4 +1,4 @@
-"""Compares JSON values that may hold models, for the assertions of tests."""
+"""Compares JSON values that may hold models, and removes their lists of unset fields."""
 
 from __future__ import annotations
 

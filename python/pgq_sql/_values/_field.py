@@ -140,7 +140,7 @@ class Field:
                 pass
         try:
             text = to_json([value])
-            decoded = self._adapter.validate_json(text)[0]
+            decoded = self._validate_stored(value, text)
         except ValueError as error:
             raise self._rejection(error) from None
         if _UNSET_KEY in text:
@@ -174,6 +174,16 @@ class Field:
     @cached_property
     def _find_ignored(self) -> _ignored.Finder | None:
         return _ignored.finder(self._adapter.core_schema)
+
+    def _validate_stored(self, value: object, text: bytes) -> Any:
+        """Validate a JSON value, given also as the text of the adapter's list."""
+        try:
+            return self._adapter.validate_json(text)[0]
+        except ValidationError as error:
+            if not _unset.is_forbidden(error):
+                raise
+        # A model has gained extra="forbid" since the value was stored.
+        return self._adapter.validate_json(to_json([without_records(value)]))[0]
 
     def _dump(self, value: object) -> object:
         return self._adapter.dump_python(

@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, repeat
 from typing import Any, TypeAlias
 
+from pydantic_core import to_jsonable_python
+
 from . import _unset
 
 Schema: TypeAlias = Mapping[str, Any]
@@ -109,7 +111,7 @@ class _Builder:
             if isinstance(key, str) and read.count(key) == 1:
                 if find := self.build(one["schema"]):
                     nested[key] = find
-                elif expected := _literal_strings(one["schema"]):
+                elif expected := _literal_values(one["schema"]):
                     tags[key] = expected
         extra = body.get("extra_behavior") or schema.get("config", {}).get("extra_fields_behavior")
         return _object(None if extra == "allow" else known, nested, tags)
@@ -124,15 +126,15 @@ def _input_keys(name: str, field: Schema) -> Iterator[str]:
             yield from (path[0] for path in paths)
 
 
-def _literal_strings(schema: Schema) -> list[str]:
-    """Return the strings of a `Literal` field, which distinguish the classes of a union."""
+def _literal_values(schema: Schema) -> list[object]:
+    """Return the JSON values of a `Literal` field, which distinguish the classes of a union."""
     inner = schema["schema"] if schema["type"] == "default" else schema
     expected = inner["expected"] if inner["type"] == "literal" else []
-    return expected if all(isinstance(one, str) for one in expected) else []
+    return [to_jsonable_python(one) for one in expected]
 
 
 def _object(
-    known: set[str] | None, nested: Mapping[str, Finder], tags: Mapping[str, list[str]]
+    known: set[str] | None, nested: Mapping[str, Finder], tags: Mapping[str, list[object]]
 ) -> Finder:
     """Return the finder for a class that reads the `known` keys, or for None all keys."""
 

@@ -13,7 +13,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum, auto
 from typing import Any, Literal, get_origin
 
-from pydantic import BaseModel, RootModel
+from pydantic import BaseModel, RootModel, ValidationError
 
 KEY = "pgq_unset"
 
@@ -58,8 +58,14 @@ def restore(value: object, data: object) -> None:
     """Mark the fields that `data` lists as not set in `value`, which was decoded from it."""
     for model, stored, in_set in _models(value, data):
         names = stored.get(KEY)
-        if isinstance(names, list) and not in_set and _ignores_unknown_keys(model):
+        # In a model that keeps unknown keys, the list is the application's data.
+        if isinstance(names, list) and not in_set and model.model_config.get("extra") != "allow":
             model.__pydantic_fields_set__.difference_update(map(str, names))
+
+
+def is_forbidden(error: ValidationError) -> bool:
+    """Return whether a model has rejected `KEY` as an unknown key."""
+    return any(one["type"] == "extra_forbidden" and one["loc"][-1] == KEY for one in error.errors())
 
 
 def holds_model(value: object, data: object) -> bool:

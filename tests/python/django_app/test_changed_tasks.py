@@ -81,7 +81,7 @@ CHANGES = {
         "M(a=1, b=0)", DEAD,
     ),
     "add extra='forbid'": (
-        model("a: int = 1", ""), model("a: int = 1", "", FORBID), DEAD, "M(a=1)",
+        model("a: int = 1", ""), model("a: int = 1", "", FORBID), "M(a=1)", "M(a=1)",
     ),
     "rename an optional field": (
         model("a: int = 0", "a=1"), model("b: int = 0", "b=1"), "M(b=0)", "M(a=0)",

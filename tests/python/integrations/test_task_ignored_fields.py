@@ -227,6 +227,30 @@ def test_a_deeply_nested_value_runs(client):
     assert isinstance(run(client, [(Node, stored)])[0], Node)
 
 
+class Left(BaseModel):
+    kind: Literal[1]
+    next: "Left | Right | None" = Field(None, discriminator="kind")
+
+
+class Right(Left):
+    kind: Literal[2]
+    amount: str
+
+
+def test_only_the_class_with_the_stored_tag_is_checked(client, caplog):
+    run(client, [(Left, {"kind": 1, "next": {"kind": 1, "amount": "secret"}})])
+    assert reported(caplog.text) == [("t0", "'value.next.amount'")]
+
+
+def test_a_job_from_before_its_model_forbade_extra_keys_keeps_its_unset_fields(client):
+    class Strict(Refund, extra="forbid"):
+        amount: int = 0
+
+    stored = [{"order": 1, "amount": 5, "pgq_unset": ["amount"]}]
+    [refund], _ = run(client, [(list[Strict], stored)])
+    assert (refund.amount, refund.model_fields_set) == (5, {"order"})
+
+
 def test_a_coroutine_warns_of_optional_and_variadic_arguments(client, database, caplog):
     tasks = Tasks(client)
 
