@@ -30,8 +30,24 @@ Django guide and the production guide. The README's worker gets the production g
 | The metrics directory is missing | A task with `timed` succeeds in its first attempt |
 | An operator's cancel kills a child | Ten earlier tasks that flush their buffer lose no message |
 
+The last incidents run with the production guide's systemd command, and the first two of them also
+with Django. An operator follows the guides, except where the table says otherwise.
+
+| Incident | Required outcome |
+|---|---|
+| A rollback finds a queued job with a new argument | The job succeeds in the next release |
+| Against the guide, a running worker's files change | The worker names the cause; no job is lost |
+| A symlink to the working directory changes | A new child runs the old release |
+| A frequent schedule fails, or hangs | It has at most one live job, and continues afterwards |
+| A release that pruned a schedule is rolled back | The schedule exists again |
+| The same, without the guide's steps | `doctor` warns after 1 and 26 hours, until a restart |
+| An old worker restarts in a rollout | `doctor` does not report `missing schedule` |
+| The clock was eight hours ahead | `doctor` warns, and its hint restarts the schedule |
+| 20,000 jobs flood a group, or a queue | At most five start while they are cancelled |
+
 To save time, the experiment skips most retry delays, shortens timeouts and the leases of killed
 workers, and starts one child process instead of four. It adds `--health-port` to probe `/readyz`.
+Schedules tick every second, and hours pass by a change of the queue's clock.
 """
 
 import sys
@@ -40,25 +56,29 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lab.environment import describe, open_server
 from lab.records import Outcome
+from lab.week.floods import FLOODS
 from lab.week.incidents import INCIDENTS
 from lab.week.kills import KILLS
+from lab.week.releases import RELEASES
+from lab.week.schedules import SCHEDULES
 from lab.week.setups import read_setups
 from lab.week.stage import Stage
 from support.install.releases import tree
 from support.postgres.servers import ROOT, install
 
+STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS
 STAGES_AT_A_TIME = 4
 
 
 def add_options(add):
     add("--manual", help="read the pages of a release, such as 0.7")
     add("--pages", nargs="+", help="names of set-ups, such as README")
-    add("--incidents", nargs="+", choices=INCIDENTS | KILLS, metavar="NAME", help="such as history")
+    add("--incidents", nargs="+", choices=STAGED, metavar="NAME", help="such as history")
 
 
 def run(options):
     setups = read_setups(tree(options.manual) if options.manual else ROOT)
-    chosen = options.incidents or INCIDENTS | KILLS
+    chosen = options.incidents or STAGED
     pages = {
         name: [one for one in setups[name].incidents if one in chosen]
         for name in options.pages or setups
@@ -73,7 +93,7 @@ def run(options):
                 stage = Stage(setups[page], server, name)
             with stage:
                 try:
-                    assert (INCIDENTS | KILLS)[incident](stage), stage.output()
+                    assert STAGED[incident](stage), stage.output()
                 except AssertionError as error:
                     print(f"{page}, {incident}: {error}", file=sys.__stdout__)
                     return False

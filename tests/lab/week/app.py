@@ -97,6 +97,7 @@ ACTIONS = {
     "ack": hang_after_ack,
     "block_imports": block_imports,
     "send": send,
+    "brief": lambda: time.sleep(0.05),
 }
 
 
@@ -125,6 +126,14 @@ async def coroutine(kind: str) -> None:
     await asyncio.to_thread(finish, kind)
 
 
+def old_receipt(order: int) -> None:
+    note("receipt_en")
+
+
+def new_receipt(order: int, language: str = "en") -> None:
+    note(f"receipt_{language}")
+
+
 if release["is_celery"]:
     from pgq_sql.celery import App
 
@@ -134,8 +143,14 @@ else:
     work = tasks.task(**release["task"])(coroutine if release["is_async"] else blocking)
     enqueue = work.enqueue
 
+if version := release["receipt"]:
+    function = {"old": old_receipt, "new": new_receipt}[version]
+    send_receipt = tasks.task("send_receipt", **release["task"])(function)
+
 for name in release["schedules"]:
-    tasks.schedule(work.prepare(name), every=timedelta(seconds=1), name=name)
+    attempts = release["schedule_attempts"]
+    call = (work.using(max_attempts=attempts) if attempts else work).prepare(name)
+    tasks.schedule(call, every=timedelta(seconds=1), name=name, overlap=release["overlap"])
 
 if Path("imports_hang").exists():
     note("import_hangs")

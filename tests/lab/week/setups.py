@@ -9,7 +9,10 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 
+from lab.week.floods import FLOODS
 from lab.week.kills import KILLS
+from lab.week.releases import RELEASES
+from lab.week.schedules import SCHEDULES
 from support.pages import code, queue_statements, text_of
 
 QUEUE = ("outage", "outage in a step", "crashing job", "history", "missing queue")
@@ -38,6 +41,11 @@ class Setup:
     flushes: bool = False
     """Whether the guide to child processes tells a task to flush its buffers."""
     incident_guide: str | None = None
+    rollback_steps: str | None = None
+    """The section that lists them."""
+    overlap: str | None = None
+    schedule_attempts: int | None = None
+    """With `overlap`, the options of a frequent schedule."""
 
 
 def read_setups(root):
@@ -46,6 +54,7 @@ def read_setups(root):
     read = partial(_read, root, int(steps[1]))
 
     production = _with_kills(root, read("docs/howto/production.md", ALL), "production.md")
+    rollback_steps = f"{production.page}#Roll back"
     command = re.search(r"(?ms)^CMD (.*?\])", code(production.page, "dockerfile"))[1]
     django = _with_kills(root, read("docs/howto/django.md#Start", WORKER), "django-deploy.md")
     settings = re.search(r"(?s)# settings.py(.*?)```", text_of(django.page))[1]
@@ -58,13 +67,23 @@ def read_setups(root):
         "FastAPI": replace(read("docs/howto/fastapi.md", ALL), is_async=True),
         "Flask": read("docs/howto/flask.md", WORKER),
         "Celery": replace(read("docs/howto/celery.md", CELERY), is_celery=True),
-        "Django": replace(django, django=names.get("PGQ", {})),
+        "Django": replace(
+            django,
+            django=names.get("PGQ", {}),
+            incidents=(*django.incidents, "rollback of a task", "changed files"),
+            rollback_steps=rollback_steps,
+        ),
         "Django example": replace(
             read("examples/django/shop/tasks.py", WORKER),
             worker=_worker_flags(text_of(f"{root}/examples/README.md#Django")),
             django=runpy.run_path(f"{root}/examples/django/mysite/settings.py").get("PGQ", {}),
         ),
-        "production, systemd": production,
+        "production, systemd": replace(
+            production,
+            incidents=(*production.incidents, *SCHEDULES, *RELEASES, *FLOODS),
+            rollback_steps=rollback_steps,
+            **_schedule_options(text_of(production.page)),
+        ),
         "production, container": replace(
             production, worker=json.loads(command.replace("\\\n", ""))[3:]
         ),
@@ -103,6 +122,12 @@ def _task_options(page):
         return {"queue": queue_statements(page)[-1].split("'")[1]}
     keywords = ast.parse(found[1], mode="eval").body.keywords
     return {one.arg: eval(ast.unparse(one.value), {"timedelta": timedelta}) for one in keywords}
+
+
+def _schedule_options(text):
+    overlap = re.search(r'schedule.*`overlap="(\w+)"`', text)
+    attempts = re.search(r"schedule.*`max_attempts=(\d+)`", text)
+    return {"overlap": overlap and overlap[1], "schedule_attempts": attempts and int(attempts[1])}
 
 
 def _worker_flags(text):

@@ -34,6 +34,8 @@ class Stage(ExitStack):
         self.dsn = dsn = server.dsn(database, server.owner)
         self.environment = os.environ | {"PGQ_DSN": dsn}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.working_directory = self.folder
+        self.queue = setup.task.get("queue", "default")
         self._conn = self.enter_context(psycopg.connect(dsn, autocommit=True))
         self.skipped = 0.0
         """The seconds of all retry delays that were skipped."""
@@ -49,14 +51,18 @@ class Stage(ExitStack):
             self.sql(statement)
         create_queues(setup.page, dsn)
 
-    def deploy(self, schedules=(), timeout=None, middleware=(), **task):
-        """Release the application. `timeout` shortens the page's timeout, if it has one."""
+    def deploy(self, schedules=(), timeout=None, middleware=(), receipt=None, **task):
+        """Release the application. `timeout` shortens the page's timeout, if it has one.
+
+        `receipt` adds the "old" or the "new" version of a second task.
+        """
         if timeout and "timeout" in self.setup.task:
             task["timeout"] = timeout
         release = asdict(self.setup) | {
             "task": self.setup.task | task,
             "schedules": schedules,
             "middleware": middleware,
+            "receipt": receipt,
         }
         (self.folder / "release.pickle").write_bytes(pickle.dumps(release))
         if self.setup.django is not None:
@@ -64,8 +70,11 @@ class Stage(ExitStack):
             assert self._run(self.folder / "manage.py", "migrate"), self.output()
 
     def enqueue(self, *kinds):
-        """Enqueue jobs in a process of the application, and return whether it succeeds."""
-        program = f"import app; list(map(app.enqueue, {kinds}))"
+        return self.evaluate(f"list(map(app.enqueue, {kinds}))")
+
+    def evaluate(self, expression):
+        """Evaluate it in a process of the application, and return whether that succeeds."""
+        program = f"import app; {expression}"
         if self.setup.django is None:
             return self._run("-c", program)
         return self._run(self.folder / "manage.py", "shell", "-c", program)
@@ -104,15 +113,16 @@ class Stage(ExitStack):
         )
         self.sql("select pgq_sql.sweep_queue(queue) from pgq_sql.queues")
 
+    def command(self, printed, *more):
+        """Run a guide's `pgq` command on the application's queue."""
+        _, *words = shlex.split(re.sub("mails|imports", self.queue, printed))
+        program = ["pgq_sql"] if self.setup.django is None else [self.folder / "manage.py", "pgq"]
+        assert self._run(*program, *words, *more), self.output()
+
     def remedy(self, heading):
         """Return a function for each command in that section of the guide to incidents."""
-
-        def run(command):
-            words = shlex.split(command.replace("mails", self.setup.task.get("queue", "default")))
-            assert self._run("pgq_sql", *words[1:]), self.output()
-
         return [
-            partial(run, command)
+            partial(self.command, command)
             for command, _ in session(f"{self.setup.incident_guide}#{heading}")
         ]
 
@@ -148,8 +158,8 @@ class Stage(ExitStack):
         prefix = rf"{level}.* job {self.job_id(kind)} in queue \S+: "
         return re.findall(f"{prefix}(.*)", self.output())
 
-    def execute(self, statement):
-        return self._conn.execute(statement)
+    def execute(self, statement, parameters=None):
+        return self._conn.execute(statement, parameters)
 
     def sql(self, query):
         return self.execute(query).fetchall()
@@ -166,7 +176,9 @@ class Stage(ExitStack):
 
     def _start(self, module, *arguments):
         streams = tempfile.mkdtemp(dir=self.folder)
-        started = start_module(module, arguments, streams, cwd=self.folder, env=self.environment)
+        started = start_module(
+            module, arguments, streams, cwd=self.working_directory, env=self.environment
+        )
         return self.enter_context(started)
 
     def _run(self, module, *arguments):
