@@ -97,16 +97,22 @@ begin
   select o.schedule, o.application, max(d.refused_at)
   from schedule_owner o
   join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  -- A named application passes no queues, so its remaining schedules supply them.
+  cross join lateral (
+    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
+  ) known (queues)
   where o.state = 'pruned'
     and not exists (select from schedule s where s.name = o.schedule)
     -- Until then, the rollout may still replace the refused worker.
     and d.replaced_at <= clock - _rollout_period()
     -- changed_at is the time at which a worker last applied the new list.
     and d.refused_at > o.changed_at
-    -- A worker that started since then is running, but the worker that applied the list is not.
+    -- Of the workers that started since the rollout began, only later ones are still running.
     and least(o.changed_at + report_delay, d.refused_at) < (
       select min(w.first_seen_at) from workers w
-      where w.state in ('live', 'stalled') and w.first_seen_at >= o.changed_at)
+      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
+        and (known.queues is null
+          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
   group by o.schedule, o.application;
 end
 $$;

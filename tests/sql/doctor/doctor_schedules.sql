@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(19);
+select plan(21);
 
 select create_queue('q');
 
@@ -63,6 +63,13 @@ select pg_temp.start('other application', 'x', 'billing'), pg_temp.pass('2 h');
 select is(pg_temp.found('missing schedule'), '{}', 'a rollout that starts the new workers first');
 select pg_temp.stop('new'), pg_temp.start('next release', 'ac');
 select is(pg_temp.found('missing schedule'), '{}', 'the release after such a rollout');
+
+select pg_temp.refuse_old_worker(), pg_temp.start('second new', 'a'), pg_temp.start('old', 'ab');
+select pg_temp.stop('old'), pg_temp.stop('second new');
+select pg_temp.start('other application', 'x', 'billing'), pg_temp.pass('2 h');
+select is(pg_temp.found('missing schedule'), '{}', 'a rollout whose newest worker has stopped');
+select report_worker('new', '{other}'), report_worker('old', '{other}');
+select is(pg_temp.found('missing schedule'), '{b}', 'workers of other queues do not count');
 
 delete from schedule;
 select pg_temp.pass(date_trunc('day', _now(), 'UTC') + '24 h 10 min' - _now());
