@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -27,6 +28,11 @@ NEWEST = _install.resolve(_install.HEAD)
 
 Plan = Sequence[tuple[migrations.Migration, bool]]
 """The migrations that `migrate` runs, and whether each runs backwards."""
+
+before_upgrade: ContextVar[Callable[[BaseDatabaseWrapper], None] | None] = ContextVar(
+    "before_upgrade", default=None
+)
+"""A function that runs in the transaction of an installation or upgrade, before its first lock."""
 
 # The lock makes a job that is being enqueued either visible to the query or fail.
 _REJECT_JOBS = """\
@@ -153,6 +159,8 @@ def upgrade(connection: BaseDatabaseWrapper, end: str) -> None:
             run(statement)
         # Without work to do, the role does not have to own the schema.
         if not _install.has_reached(run, schema, end) or _install.is_renamed(run, schema):
+            if prepare := before_upgrade.get():
+                prepare(connection)
             _install.apply(run, schema, partial(_install.at_least, end))
 
 

@@ -19,6 +19,22 @@ from support.integrations.django_project import Project
 from support.postgres.servers import tmpfs, wait_until
 from support.postgres.sql import scalar
 
+# Waits until no slot is held, before the first migration and after the last.
+WITHOUT_SLOT = """
+import pathlib, time
+from django.db import connection
+from django.db.models.signals import post_migrate, pre_migrate
+
+def wait(signal, **_):
+    with connection.cursor() as cursor:
+        while cursor.execute("select 1 from pg_locks where locktype = 'advisory'").fetchone():
+            time.sleep(0.05)
+    pathlib.Path("free-before" if signal is pre_migrate else "free-after").touch()
+
+pre_migrate.connect(wait)
+post_migrate.connect(wait)
+"""
+
 WAITING_TEST = """
 import pathlib, signal, sys, time
 import psycopg
@@ -124,6 +140,14 @@ def test_an_installation_waits_for_room(default_server, project, tmp_path):
             assert scalar(conn, held) == slots
             others.close()
             assert process.wait(60) == 0
+
+
+def test_the_migrations_of_a_django_project_hold_no_slot(default_server, tmp_path):
+    arguments = django_project(tmp_path, default_server, 1)
+    (tmp_path / "conftest.py").write_text(WITHOUT_SLOT)
+    with running_pytest(tmp_path, *arguments, PYTEST_XDIST_WORKER="gw0") as process:
+        assert process.wait(60) == 0
+    assert {one.name for one in tmp_path.glob("free-*")} == {"free-before", "free-after"}
 
 
 @pytest.mark.slow
