@@ -73,6 +73,27 @@ def test_a_blocked_save_needs_no_thread_of_the_default_executor(pooled, client, 
     assert [wait.result() for wait in waits] == [True]
 
 
+def test_a_blocked_save_works_while_executors_refuse_work(pooled, database, monkeypatch):
+    def refuse(*_):  # as every executor does after the main thread has ended
+        raise RuntimeError("cannot schedule new futures after interpreter shutdown")
+
+    @pooled.app.task(bind=True, queue="q")
+    def fetch(self):
+        if self.request.retries:
+            return "retried"
+        pooled.borrowed.get().enter_context(pooled.pool.connection())
+        monkeypatch.setattr(ThreadPoolExecutor, "submit", refuse)
+        return self.retry(countdown=0)
+
+    async def main():
+        async with AsyncClient(database) as own:
+            with pooled.tasks.bind(pooled.tasks.get_client(), own):
+                return await pooled.tasks.async_worker(concurrency=1).run(until_idle=True)
+
+    fetch.delay()
+    assert asyncio.run(main()).acked == 1
+
+
 def test_a_release_before_a_blocked_save_is_logged(client, conn, caplog):
     def releasing(handler):
         def call(job):

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import threading
 from collections.abc import Awaitable, Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future
 from contextvars import copy_context
 from functools import partial
 from typing import Any
@@ -166,10 +167,23 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
 
 
 async def _in_new_thread(function: Callable[[], None]) -> None:
-    """Avoid the loop's default executor, whose threads the application may all be using."""
-    executor = ThreadPoolExecutor(1, "pgq-after-handler")
-    future = executor.submit(copy_context().run, function)
-    executor.shutdown(wait=False)
+    """Run a function without an executor.
+
+    The application may be using all threads of the loop's executor, and no executor accepts work
+    after the main thread has ended.
+    """
+
+    def run() -> None:
+        try:
+            function()
+        except BaseException as error:
+            future.set_exception(error)
+        else:
+            future.set_result(None)
+
+    future: Future[None] = Future()
+    future.set_running_or_notify_cancel()  # a cancellation cannot stop the thread
+    threading.Thread(target=copy_context().run, args=[run], name="pgq-after-handler").start()
     await asyncio.wrap_future(future)
 
 
