@@ -41,7 +41,15 @@ def _is_not_on_stderr(record: logging.LogRecord) -> bool:
     return not any(
         getattr(one, "stream", None) is sys.stderr and one.level <= record.levelno
         for one in _handlers_below_root(record)
-        if not one.filters
+        if not _may_skip_records(one)
+    )
+
+
+def _may_skip_records(handler: logging.Handler) -> bool:
+    """Return whether a handler has a filter, or methods of its own that can omit a record."""
+    return bool(handler.filters) or any(
+        getattr(type(handler), name) is not getattr(logging.StreamHandler, name)
+        for name in ("handle", "filter", "emit")
     )
 
 
