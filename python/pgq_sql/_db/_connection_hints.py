@@ -8,6 +8,17 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 
 _ENGINES = ("sqlalchemy.Engine", "sqlalchemy.ext.asyncio.AsyncEngine")
 
+_CONNECTIONS = (
+    *("psycopg.Connection", "psycopg.AsyncConnection", "psycopg.Cursor", "psycopg.AsyncCursor"),
+    *("psycopg2.extensions.connection", "psycopg2.extensions.cursor", "asyncpg.Connection"),
+    *("sqlalchemy.Connection", "sqlalchemy.orm.Session", "sqlalchemy.orm.scoped_session"),
+    "sqlalchemy.ext.asyncio.AsyncConnection",
+    "sqlalchemy.ext.asyncio.AsyncSession",
+    "sqlalchemy.ext.asyncio.async_scoped_session",
+    "django.db.backends.base.base.BaseDatabaseWrapper",
+    "django.utils.connection.ConnectionProxy",
+)
+
 _FOR_CONN = {
     _ENGINES: (
         "An engine has no transaction. Pass a session, or the connection of an engine.begin() block"
@@ -35,6 +46,11 @@ def derives_from(kind: object, *paths: str) -> bool:
     return isinstance(kind, type) and any(one in kind.__mro__ for one in classes)
 
 
+def is_connection(given: object) -> bool:
+    """Return whether an object is a connection, cursor or session of a supported library."""
+    return derives_from(type(given), *_CONNECTIONS)
+
+
 def conn_advice(conn: object) -> str:
     """Return the end of the message for a `conn` that no client accepts, or an empty string."""
     for paths, advice in _FOR_CONN.items():
@@ -57,5 +73,12 @@ def conn_advice(conn: object) -> str:
 def conninfo_advice(conninfo: object) -> str:
     """Return the end of the message for a rejected `conninfo`, or an empty string."""
     if derives_from(type(conninfo), *_ENGINES, "sqlalchemy.URL"):
-        return ". Pass engine.url.render_as_string(hide_password=False)."
+        # SQLAlchemy renders a space as itself or as +, and libpq reads neither as a space.
+        return (
+            ". Pass engine.url.render_as_string(hide_password=False). If the password or an option"
+            " contains a space, pass psycopg.conninfo.make_conninfo(**engine.url.query,"
+            ' **engine.url.translate_connect_args(username="user", database="dbname")).'
+        )
+    if is_connection(conninfo):
+        return ". Pass a connection or session to each call, as in enqueue(..., conn=connection)."
     return ""

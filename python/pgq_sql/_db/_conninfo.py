@@ -6,14 +6,16 @@ import inspect
 import os
 import re
 import select
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import psycopg
-from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from psycopg.conninfo import make_conninfo
 from psycopg.pq import ConnStatus
 
-from ._connection_hints import conninfo_advice
+from ._connection_hints import conninfo_advice, is_connection
+from ._dsn_errors import parse_dsn
 
 if TYPE_CHECKING:
     from psycopg_pool import AsyncConnectionPool, ConnectionPool
@@ -71,26 +73,24 @@ def with_defaults(conninfo: str | None, label: str | None = None) -> str:
 
 def resolve_dsn(conninfo: str | None, defaults: Mapping[str, str | int]) -> str:
     """Add `defaults` to a connection string. None selects PGQ_DSN or libpq's variables."""
-    text = os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo
-    # Accept SQLAlchemy URLs by removing the driver name.
-    text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
-    try:
-        given = conninfo_to_dict(text)
-    except psycopg.ProgrammingError as error:
-        if re.search(r"[?&]ssl=(?!true\b)", text):  # libpq accepts ssl=true
-            error.add_note("hint: Replace asyncpg's ssl= with sslmode=, as in sslmode=require.")
-        raise
+    text = without_driver(os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo)
+    given = parse_dsn(text)
     missing = {name: value for name, value in defaults.items() if name not in given}
     if "PGCONNECT_TIMEOUT" in os.environ:
         missing.pop("connect_timeout", None)
     return make_conninfo(text, **missing)
 
 
+def without_driver(dsn: str) -> str:
+    """Remove the driver name from a SQLAlchemy URL, so that libpq accepts it."""
+    return re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", dsn)
+
+
 def with_address(conninfo: str, address: str) -> str:
     """Return a connection string with the login and options of `conninfo` for another server."""
     replaced = ("host", "hostaddr", "port", "dbname")
-    kept = {key: one for key, one in conninfo_to_dict(conninfo).items() if key not in replaced}
-    given = conninfo_to_dict(address)
+    kept = {key: one for key, one in parse_dsn(conninfo).items() if key not in replaced}
+    given = parse_dsn(address)
     # An empty value selects libpq's default, and not that of the environment or a service file.
     location = {key: given.get(key, "") for key in replaced}
     modes = (given.get("sslmode"), kept.get("sslmode", os.environ.get("PGSSLMODE")))
@@ -138,7 +138,7 @@ def options_for_dsn(dsn: str, pool_dsn: str, options: dict[str, Any]) -> dict[st
 
     These are the options that libpq does not know, and the login unless `dsn` has a password.
     """
-    given, pooled = conninfo_to_dict(dsn), conninfo_to_dict(pool_dsn) | options
+    given, pooled = parse_dsn(without_driver(dsn)), parse_dsn(pool_dsn) | options
     if "user" in given and given["user"] != pooled.get("user"):
         return None
     excluded = {option.keyword.decode() for option in psycopg.pq.Conninfo.get_defaults()}
@@ -163,8 +163,26 @@ def check_pool(pool: object, kind: str) -> None:
     """Raise TypeError unless `pool` behaves like the psycopg_pool class named `kind`."""
     is_async = inspect.iscoroutinefunction(getattr(pool, "close", None))
     if not hasattr(pool, "connection") or is_async != kind.startswith("Async"):
-        actual = type(pool)
-        raise TypeError(
-            f"conninfo must be a connection string or psycopg_pool.{kind},"
-            f" not {actual.__module__}.{actual.__qualname__}{conninfo_advice(pool)}"
-        )
+        raise TypeError(_not_a_pool(pool, kind))
+
+
+@contextmanager
+def using_pool(pool: object, kind: str) -> Iterator[None]:
+    """Explain the failure of a connection that was given in place of a pool.
+
+    `check_pool` accepts such an object, because a client that always gets `conn=` never uses it.
+    """
+    try:
+        yield
+    except (TypeError, AttributeError) as error:
+        if is_connection(pool):
+            error.args = (_not_a_pool(pool, kind),)
+        raise
+
+
+def _not_a_pool(given: object, kind: str) -> str:
+    actual = type(given)
+    return (
+        f"conninfo must be a connection string or psycopg_pool.{kind},"
+        f" not {actual.__module__}.{actual.__qualname__}{conninfo_advice(given)}"
+    )

@@ -12,6 +12,7 @@ import psycopg
 from psycopg import sql
 
 from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
+from .._db._dsn_errors import hiding_password
 from .._db._timeouts import LIFT_DURATION_LIMITS
 from ..errors import PgqError, VersionMismatch
 from . import _releases, _shared_schema, _warnings
@@ -407,7 +408,8 @@ def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
     except psycopg.ProgrammingError as error:
         raise Unreachable(f"not a connection string: {with_hint(error)}", hint=WHERE) from error
     try:
-        conn = psycopg.connect(text, client_encoding="utf8", prepare_threshold=None)
+        with hiding_password(text):
+            conn = psycopg.connect(text, client_encoding="utf8", prepare_threshold=None)
     except psycopg.OperationalError as error:
         raise Unreachable(with_hint(error), hint=WHERE) from error
     conn.isolation_level = psycopg.IsolationLevel.READ_COMMITTED

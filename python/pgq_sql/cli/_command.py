@@ -73,7 +73,7 @@ class Result:
                 print(part)
 
 
-@dataclass
+@dataclass(repr=False)
 class Invocation:
     """One run of a command: its common options and its client."""
 

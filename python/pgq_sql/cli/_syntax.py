@@ -1,11 +1,12 @@
 """The command classes that give all commands the same help and the same ways to name a queue."""
 
 from copy import copy
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from .._db._dsn_errors import has_password
 from ._help_panels import in_panels
 from ._repeated_options import reject_repeated
 
@@ -13,6 +14,11 @@ QUEUE_ARGUMENTS = ("queue", "queues")
 """The names of the arguments for which a command also gets the option `--queue`."""
 QUEUE_OPTION = "queue_option"
 """The name of that option."""
+
+UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
+"""The base class of all usage errors, which typer does not export."""
+
+_STRAY_DSN = "unexpected connection string. Pass it in quotes after --dsn, or set PGQ_DSN"
 
 
 def _without_flag_types(parameters: list[Any]) -> list[Any]:
@@ -66,6 +72,12 @@ def _flags(word: str) -> list[tuple[str, str | None]]:
 class Group(TyperGroup):
     """A command that has subcommands."""
 
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Find a subcommand. Typer's error for an unknown one would quote a password."""
+        if has_password(args[0]) and not ctx.resilient_parsing:
+            raise typer.BadParameter(_STRAY_DSN, ctx)
+        return super().resolve_command(ctx, args)
+
     def get_params(self, ctx: Any) -> list[Any]:
         """Return the parameters, including `--help`."""
         return _without_flag_types(super().get_params(ctx))
@@ -83,8 +95,25 @@ class Command(TyperCommand):
         return _without_flag_types(super().get_params(ctx))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the arguments. Typer's error for a rejected one would quote a password."""
+        words = _split(self.get_params(ctx), args)
+        try:
+            return self._parse(ctx, args, words)
+        except UsageError as error:
+            if not words or not any(map(has_password, self._rejected(words, error))):
+                raise
+        raise typer.BadParameter(_STRAY_DSN, ctx)
+
+    def _rejected(self, words: _Words, error: Exception) -> list[str]:
+        """Return the arguments that a usage error can be about."""
+        declared = self._arguments()
+        if isinstance(error, typer.BadParameter):
+            return words.arguments[declared.index(error.param) :] if error.param in declared else []
+        return words.arguments[len(declared) :]
+
+    def _parse(self, ctx: Any, args: list[str], words: _Words | None) -> list[str]:
         """Reject repeated filters, and pass the queue to the parameter that is declared for it."""
-        if words := _split(self.get_params(ctx), args):
+        if words:
             if not ctx.resilient_parsing:
                 reject_repeated(self, ctx, words.values)
             if QUEUE_OPTION in words.values:

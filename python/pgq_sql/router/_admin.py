@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
-from .._db._conninfo import Connection
+from .._db._conninfo import Connection, without_driver
 from .._schema._install import SCHEMA, Unreachable, connect
 from ..errors import InvalidArgument, InvalidState, NotAllowed, translated
 from ..models import Shard
@@ -156,7 +156,7 @@ def _add(conn: Connection, shard_dsn: str, schema: str, *, replace: bool) -> int
         keys = ("host", "port", "dbname", "user", "password")
         address = {key: getattr(shard.info, key) for key in keys}
         address |= {k: v for k, v in shard.info.get_parameters().items() if k == "sslmode"}
-    address |= conninfo_to_dict(shard_dsn)
+    address |= conninfo_to_dict(without_driver(shard_dsn))
     login = {key: address.pop(key, None) or None for key in _CREDENTIALS}
     conn.execute(
         "select _add_shard(%s, %s, %s, %s)",

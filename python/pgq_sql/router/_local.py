@@ -23,7 +23,7 @@ _HBA = f"local all all trust\nhost all all {HOST}/32 scram-sha-256\n"
 _EXTENSION_FOLDERS = ("lib", "lib/postgresql")
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class LocalCluster:
     """The superuser's URIs of the router and of each shard, and the servers in that order."""
 

@@ -13,7 +13,11 @@ import psycopg
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict
 
+from .._db._dsn_errors import hiding_password
 from .._local_server._launcher import Cluster
+
+# pytest would print the arguments of these functions, which contain the password.
+__tracebackhide__ = True
 
 # Test data need not survive a power failure.
 NON_DURABLE = {"fsync": "off", "full_page_writes": "off", "synchronous_commit": "off"}
@@ -58,5 +62,10 @@ def temporary() -> Iterator[str]:
 
 
 def _execute(server: str, statement: LiteralString, *names: str) -> None:
-    with psycopg.connect(server, application_name="pgq_sql.testing", autocommit=True) as conn:
+    try:
+        with hiding_password(server):
+            conn = psycopg.connect(server, application_name="pgq_sql.testing", autocommit=True)
+    except (psycopg.Error, UnicodeError) as error:
+        raise error.with_traceback(None) from None  # psycopg's frames have the password too
+    with conn:
         conn.execute(sql.SQL(statement).format(*map(sql.Identifier, names)))

@@ -4,9 +4,11 @@ import logging
 import os
 import signal
 from datetime import timedelta
+from urllib.parse import quote, urlencode
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client, Worker, router
 from pgq_sql.router._move_shard import MoveShard
@@ -68,3 +70,8 @@ def test_worker_of_a_moved_queue_asks_for_a_restart(cluster, caplog):
             wait_until(lambda: worker.health().ready)
             router.move(cluster.dsn, ["q"], 2)
             wait_until(lambda: "moved to another shard, restart the worker" in caplog.text)
+
+
+def test_a_shard_may_have_a_sqlalchemy_url(cluster):
+    options = urlencode(conninfo_to_dict(cluster.shards[1]), quote_via=quote)
+    assert router.add_shard(cluster.dsn, f"postgresql+psycopg:///?{options}") == 1

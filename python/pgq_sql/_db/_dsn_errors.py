@@ -1,0 +1,153 @@
+"""Describes the mistakes in a connection string without showing its password.
+
+libpq and psycopg quote the text that they reject. In a malformed string, any of that text can be
+part of the password. The messages here are therefore derived from the string, and replace theirs.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from difflib import get_close_matches
+from typing import Any
+
+import psycopg
+from psycopg.conninfo import conninfo_to_dict
+
+_URL = re.compile(
+    r"postgres(?:ql)?(?:\+\w+)?://(?:[^@/]*@)?(?P<address>[^?]*)\??(?P<query>(?s:.*))"
+)
+_SETTING = re.compile(r"\s*([^=\s]+)\s*=\s*+(?:'(?:\\.|[^\\'])*'|(?!')(?:\\.|\S)*)", re.DOTALL)
+_PASSWORD = re.compile(r"://[^/:]*:.*@|(?<![\w.])(?:ssl)?password\s*=", re.IGNORECASE | re.DOTALL)
+_SECRET_NAME = re.compile(r"pass|pwd|secret|_key", re.IGNORECASE)
+
+_ENCODE = "In a URL's values, write % as %25, @ as %40, / as %2F, & as %26, = as %3D, space as %20"
+_QUOTE = (
+    r"Write a value that is empty or has spaces in single quotes, with \' for ' and \\ for \ in it"
+)
+
+
+def has_password(text: str) -> bool:
+    """Return whether a text looks like a connection string with a password."""
+    return _PASSWORD.search(text) is not None
+
+
+def parse_dsn(text: str) -> dict[str, Any]:
+    """Like `conninfo_to_dict`, but an error shows no password."""
+    try:
+        return conninfo_to_dict(text)
+    except (psycopg.ProgrammingError, UnicodeError) as error:
+        _replace_message(error, _syntax_mistake(text))
+        del text  # pytest prints the arguments of the last frame
+        raise error.with_traceback(None) from None
+
+
+@contextmanager
+def hiding_password(dsn: str) -> Iterator[None]:
+    """Wrap an attempt to connect, whose error quotes the host, port, user or database name.
+
+    An unusual name can be correct, so the string is examined only after the attempt has failed.
+    """
+    try:
+        yield
+    except (psycopg.Error, UnicodeError) as error:
+        try:
+            mistake = _misplaced_password(parse_dsn(dsn))
+        except (psycopg.ProgrammingError, UnicodeError) as malformed:
+            # A connection class with a syntax of its own fails for other reasons.
+            mistake = _syntax_mistake(dsn) if type(error) is type(malformed) else None
+        if mistake:
+            _replace_message(error, mistake)
+        raise
+
+
+def _replace_message(error: Exception, message: str) -> None:
+    """Keep the error itself, because callers depend on its class."""
+    error.__cause__ = error.__context__ = None
+    error.args = (message,)
+    # These two classes hold the whole text that they could not convert.
+    if isinstance(error, UnicodeDecodeError):
+        error.object, error.reason = b"...", f"the connection string is not UTF-8. {_ENCODE}"
+    elif isinstance(error, UnicodeEncodeError):
+        error.object = "the connection string"
+    else:
+        return
+    error.start, error.end = 0, len(error.object)
+    error.args = (error.encoding, error.object, error.start, error.end, error.reason)
+
+
+def _misplaced_password(given: Mapping[str, str]) -> str | None:
+    """Describe a setting that seems to hold a part of the password, if there is one."""
+    host = given.get("host", "")
+    # A socket's directory may contain @, and the name of an abstract socket begins with it.
+    if "@" in host[1:] and not host.startswith("/"):
+        mistake = f"the host contains @. {_ENCODE}"
+    elif "@" in given.get("dbname", ""):
+        mistake = f"the database name contains @. {_ENCODE}"
+    elif names := [n for n, v in given.items() if has_password(v) and not _SECRET_NAME.search(n)]:
+        mistake = (
+            f"the value of {names[0]} contains other settings."
+            f" Separate settings with spaces, or in a URL with & after /DATABASE?. {_QUOTE}"
+        )
+    elif not re.fullmatch(r"[\d\s,+]*", given.get("port", "")):
+        mistake = f"the port is not a number. {_ENCODE}"
+    else:
+        return None
+    return f"connection failed (the cause is omitted, as it could show the password): {mistake}"
+
+
+def _syntax_mistake(text: str) -> str:
+    """Describe why libpq has rejected a string."""
+    if url := _URL.match(text):
+        return _url_mistake(url)
+    if text.lstrip().startswith(("'", '"')):
+        return "the connection string begins with a quote. Remove the quotes around it"
+    if _URL.match(text.lstrip()):
+        return "the URL begins with white space. Remove it"
+    if re.match(r"[^=]*:/", text):
+        return "the URL must begin with postgresql:// or postgres://"
+    position = 0
+    while setting := _SETTING.match(text, position):
+        if setting[1] not in _keywords():
+            return _unknown_option(setting[1], text[:position], _QUOTE)
+        position = setting.end()
+    return f"expected a postgresql:// URL, or settings such as host=db dbname=app. {_QUOTE}"
+
+
+def _url_mistake(url: re.Match[str]) -> str:
+    text, address, query = url[0], url["address"], url["query"]
+    if re.search(r"%(?![0-9a-fA-F]{2})|%00", text):
+        return f"the URL has an invalid percent-encoding. {_ENCODE}"
+    if " " in text:
+        return f"the URL contains a space. {_ENCODE}"
+    if re.search(r"(^|&)ssl=(?!true\b)", query):  # libpq accepts ssl=true
+        return (
+            "the URL has asyncpg's option ssl. Replace it with sslmode=require or sslmode=disable"
+        )
+    # Everything before an @ can belong to the password, so no option is named in that case.
+    if "@" in address + query:
+        return f"the URL has an @ after the start of the host. {_ENCODE}"
+    for option in re.finditer(r"[^&]+", query):
+        name, *values = option[0].split("=")
+        if len(values) != 1:
+            return f"an option of the URL does not have the form name=value. {_ENCODE}"
+        if name not in {*_keywords(), "ssl"}:
+            return _unknown_option(name, query[: option.start()], _ENCODE)
+    return "the URL does not have the form postgresql://user:password@host:port/database?name=value"
+
+
+def _unknown_option(name: str, preceding: str, escaping: str) -> str:
+    similar = get_close_matches(name.lower(), _keywords(), n=1, cutoff=0.8)
+    remedy = f"Write {similar[0]} instead" if similar else "Remove it"
+    # What follows a password can be the rest of it.
+    if _SECRET_NAME.search(preceding):
+        return (
+            f"invalid connection option after the password. {escaping}. Otherwise, {remedy.lower()}"
+        )
+    shown = f' "{name}"' if re.fullmatch(r"[\w-]+", name) else ""
+    return f"invalid connection option{shown}. {remedy}"
+
+
+def _keywords() -> list[str]:
+    return [option.keyword.decode() for option in psycopg.pq.Conninfo.parse(b"")]
