@@ -48,6 +48,9 @@ from (
       else pg_catalog.getdatabaseencoding()::text end as wanted
   from ({call}) r offset 0) s"""
 
+ENCODING_QUERY = "select name from pg_catalog.current_setting('server_encoding') name"
+"""Replaces `server_encoding` for a connection of any driver."""
+
 
 def is_utf8(conn: AnyConnection) -> bool:
     """Whether both the server and the client encoding are UTF8, so that no text is converted."""

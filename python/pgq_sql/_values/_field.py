@@ -23,6 +23,7 @@ except ModuleNotFoundError as error:
     ) from error
 
 from . import _ignored, _unset
+from ._aliases import one_way_alias
 from ._comparison import Comparison
 from ._dumps import dump_alike
 from ._equality import contains, without_records
@@ -90,7 +91,7 @@ class Field:
             path, is_dict, model = found.partition(": dict would arrive as ")
             if is_dict:
                 raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
-            raise self._rejection(first) from first.__cause__
+            raise self._naming_alias(self._rejection(first), value) from first.__cause__
         finally:
             del first  # its traceback refers to this frame
 
@@ -226,6 +227,14 @@ class Field:
                 found = ": the value cannot be compared with its copy, because it has no __eq__"
         if found:
             raise InvalidArgument(self.label + found, hint=_HINT)
+
+    def _naming_alias(self, error: InvalidArgument, value: object) -> InvalidArgument:
+        """Add a one-way alias to the error, because pydantic reports only a missing field."""
+        with suppress(Exception):  # the value may have no dump
+            objects = (one for one in _parts(self._dump(value)) if isinstance(one, dict))
+            if found := one_way_alias(self._adapter.core_schema, set().union(*objects)):
+                return type(error)(f"{error}; {found}", hint=error.hint)
+        return error
 
     def _rejection(self, error: Exception) -> InvalidArgument:
         if isinstance(error, InvalidJson):

@@ -99,7 +99,7 @@ class _Builder:
             return None  # a validator comes first
         if isinstance(fields, list):
             fields = {one["name"]: one for one in fields}
-        read = [key for name, one in fields.items() for key in set(_input_keys(name, one))]
+        read = [key for name, one in fields.items() for key in set(input_keys(name, one))]
         known = {_unset.KEY, *read, *fields, *schema.get("fields", ())}
         known.update(one.get("serialization_alias", name) for name, one in fields.items())
         for one in body.get("computed_fields", ()):
@@ -117,7 +117,7 @@ class _Builder:
         return _object(None if extra == "allow" else known, nested, tags)
 
 
-def _input_keys(name: str, field: Schema) -> Iterator[str]:
+def input_keys(name: str, field: Schema) -> Iterator[str]:
     """Yield the keys that a field reads. Its alias is a key, a path or a list of paths."""
     match field.get("validation_alias", name):
         case str(key) | [str(key), *_]:

@@ -14,6 +14,7 @@ from ..worker._internal import (
     RecordedRetry,
     context_of,
     describe,
+    encoding_problem,
     from_handler,
     json_text,
     log_job,
@@ -22,7 +23,7 @@ from . import _json, _stored
 from ._base import BaseTask, postponements
 from ._request import JobRun, NextRun, Request
 from ._saved import Saved
-from .exceptions import Ignore
+from .exceptions import EncodeError, Ignore
 
 SMALL_RESULT = 1000
 """The length of a result's JSON text that any usual `max_payload` allows."""
@@ -43,6 +44,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
         job._state.convert_ack_result = partial(_encode_result, task, job, saved)
+        job._state.convert_framework_result = partial(_encode_for_atomic_ack, task, job, saved)
     encoded: object = None
 
     def keep_result(value: object) -> None:
@@ -114,6 +116,14 @@ def _report(saved: Saved, state: str, meta: object) -> None:
     saved.report(_stored.encode_report(state, meta))
 
 
+def _encode_for_atomic_ack(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> object:
+    """Like `_encode_result`, but no result keeps the task's transaction from committing."""
+    try:
+        return _encode_result(task, job, saved, value)
+    except Exception:
+        return {"result": value}  # the worker drops it, unless the client's `dumps` accepts it
+
+
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
     """Return the result to store. An exception from this function fails the task."""
     try:
@@ -127,6 +137,8 @@ def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object)
     except Exception as error:
         # jsonb cannot store the value. The worker also drops such results of other handlers.
         return _drop_result(job, error)
+    if problem := encoding_problem(text, saved.encoding):
+        return _drop_result(job, EncodeError(problem))
     if len(text) > SMALL_RESULT:
         # A worker cannot read max_payload. If the database drops the result, the worker logs that,
         # and this note tells a handle that there was one.

@@ -80,9 +80,19 @@ def reported(saved: Mapping[str, Any]) -> tuple[object, str] | None:
     return _json.decode(report)["meta"], report["state"]
 
 
+def is_wrapped_result(stored: object) -> bool:
+    """Return whether a job's result has exactly the form in which the adapter stores one."""
+    match stored:
+        case {"result": None, "dropped": str(), **rest} | {"result": _, **rest}:
+            return rest.keys() <= {_json.TYPES}
+    return False
+
+
 def dropped_result(error: Exception) -> dict[str, Any]:
     """Return what is stored in place of a result that could not be encoded."""
-    return _json.encode({"result": None, "dropped": str(error).partition("\n")[0][:200]})
+    return _json.encode(
+        {"result": None, "dropped": str(error).partition("\n")[0][:200]}, in_ascii=True
+    )
 
 
 def encode_call(

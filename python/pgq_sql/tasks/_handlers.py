@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from .._db._json import NULL, Unstorable
+from .._db._json import NULL
 from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
@@ -24,7 +24,7 @@ from ..worker._job._outcomes import UnknownTask
 from . import _lifespan
 from ._bridge import run_in_loop, run_in_thread
 from ._codec import ARGS, Codec
-from ._current import require_running, running_job
+from ._current import running_job
 from ._failure import with_defaults
 from ._options import HEADER
 from ._rebuild import recipe
@@ -154,10 +154,7 @@ def _result_of(task: AnyTask, value: object) -> object:
 
 def _encode(task: AnyTask, result: object) -> object:
     try:
-        encoded = task._codec().encode_result(result, task._registry._clients)
+        return task._codec().encode_result(result, task._registry._clients)
     except InvalidArgument as error:
         # A retry would repeat work that has been done.
         raise DeadLetter(str(error)) from None
-    if isinstance(encoded, Unstorable):
-        log_job(logging.WARNING, require_running()[0], "%s", encoded.reason)
-    return encoded

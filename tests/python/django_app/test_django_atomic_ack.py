@@ -146,6 +146,47 @@ def test_writes_commit_with_the_ack(project, client, conn):
     project.script(RUN)
 
 
+CELERY_TASKS = """
+from datetime import date
+from decimal import Decimal
+from pgq_sql.celery import shared_task
+
+STORED = [{"result": "ok"}, {"dropped": 0}, {"ignored": True}, [Decimal(1), date.max], None]
+
+@shared_task
+@atomic_ack
+def give(index):
+    write("celery")
+    return [*STORED, {1}, "x" * 2000][index]
+"""
+
+RUN_CELERY = """
+from django.conf import settings
+from django.db import connection
+from pgq_sql import ResultNotKept
+from pgq_sql.django import client, tasks
+from pgq_sql.testing import drain
+from shop.tasks import STORED, give
+
+connection.settings_dict["NAME"] = settings.TEST_NAME
+for run in lambda: tasks.worker(processes=1).run(until_idle=True), lambda: drain(client, tasks):
+    *stored, unsupported, large = map(give.delay, range(7))
+    assert run().acked == 7
+    assert [one.get(0) for one in stored] == STORED
+    assert (unsupported.state, unsupported.result) == ("SUCCESS", None)
+    assert isinstance(large.result, ResultNotKept)
+"""
+
+
+def test_a_celery_task_commits_with_any_result(project, client, conn):
+    conn.execute("create table writes (text text)")
+    client.create_queue("default", max_attempts=1, max_payload=1024)
+    project.write("shop/tasks.py", TASKS + CELERY_TASKS)
+    project.write("settings.py", SETTINGS)
+    project.script(RUN_CELERY)
+    assert conn.execute("select count(*) from writes").fetchone() == (14,)
+
+
 CONTINUING_TASKS = """
 import asyncio, time
 from datetime import timedelta

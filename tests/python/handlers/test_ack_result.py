@@ -1,5 +1,6 @@
 """`ack(conn=..., result=...)` stores a result, and a worker warns of one that comes too late."""
 
+import json
 import os
 from datetime import timedelta
 from decimal import Decimal
@@ -148,8 +149,8 @@ def test_a_celery_handle_reads_the_result(client, caplog):
     assert not late_results(caplog)
 
 
-@pytest.mark.parametrize("value", ["x", {"a": 1}, [1]])
-def test_a_celery_handle_reads_a_plain_result_as_atomic_ack_stores_it(client, value):
+@pytest.mark.parametrize("value", ["x", {"a": 1}, [1], {"result": "ok", "n": 3}, {"dropped": 0}])
+def test_a_celery_handle_reads_a_plain_result_of_an_earlier_atomic_ack(client, value):
     @App(Tasks(client)).task(queue="q")
     def total(): ...
 
@@ -177,3 +178,33 @@ def test_an_ack_in_the_transaction_of_the_job_gives_it_the_result(mode, client, 
 
     assert client.get_result(job_id).result == 4
     assert not late_results(caplog)
+
+
+@pytest.mark.parametrize(
+    ("value", "cause"),
+    [(float("nan"), "$.a: nan is not"), ("\0", "$.a: NUL"), ({1}, "dumps raised TypeError")],
+)
+def test_a_result_that_a_custom_dumps_cannot_store_is_dropped(client, caplog, value, cause):
+    def handle(job):
+        with job.transaction() as conn:
+            job.ack(conn=conn, result={"a": value})
+
+    client.enqueue("q")
+    with Client(dumps=json.dumps) as custom:
+        assert drain(custom, {"q": handle}, reraise=True).acked == 1
+
+    assert cause in caplog.text
+
+
+def test_a_celery_task_acks_with_a_long_result_in_one_snapshot(client):
+    client.alter_queue("q", max_payload=5000)
+    tasks = Tasks(client)
+
+    @App(tasks).task(queue="q")
+    def export():
+        ack(result="x" * 2000)
+
+    handle = export.delay()
+    drain(client, tasks, reraise=True)
+
+    assert handle.get(0) == "x" * 2000

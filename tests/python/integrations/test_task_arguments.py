@@ -21,6 +21,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pydantic import (
     AfterValidator,
+    AliasChoices,
     BaseModel,
     Field,
     PrivateAttr,
@@ -433,3 +434,19 @@ def test_dict_for_a_model_with_a_generated_default():
     task = Tasks(Client("host=/nonexistent")).task(queue="q")(takes_generated)
     with pytest.raises(InvalidArgument, match="argument p: expected Generated, got dict"):
         task.prepare({})
+
+
+@pytest.mark.parametrize("kind", ["serialization_alias", "validation_alias"])
+def test_a_one_way_alias_is_named_with_a_remedy_that_works(kind):
+    keys = ("user_id", "userId") if kind == "serialization_alias" else ("userId", "user_id")
+
+    def prepare(**remedy):
+        class User(BaseModel):
+            user_id: int = Field(**{kind: "userId"} | remedy)
+
+        return echo(Tasks(Client()), list[User]).prepare([User(**{keys[0]: 7})])
+
+    with pytest.raises(InvalidArgument, match=f"its {kind}, the field user_id") as caught:
+        prepare()
+    assert f"validation_alias=AliasChoices{keys}" in str(caught.value)
+    assert prepare(validation_alias=AliasChoices(*keys)).payload == {"value": [{keys[1]: 7}]}

@@ -285,7 +285,11 @@ class TestResults:
         assert self.result(client) == {"sent": 1}
 
     @pytest.mark.parametrize(
-        ("result", "why"), [(object(), "not JSON serializable"), ("x" * 101, "too large")]
+        ("result", "why"),
+        [
+            ({"a": [()]}, "not JSON serializable: $.a[0]: tuple is not JSON"),
+            ("x" * 101, "too large"),
+        ],
     )
     def test_is_dropped(self, client, caplog, result, why):
         client.enqueue("q")

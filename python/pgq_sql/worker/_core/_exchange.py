@@ -9,11 +9,10 @@ from datetime import timedelta
 
 import psycopg
 
-from ..._db._charsets import UNMAPPED, can_store
 from ..._db._sessions import REFUSALS
 from ...errors import UnknownOption, VersionMismatch
 from .._job._held_job import HeldJob
-from .._job._results import log_dropped_result
+from .._job._results import encoding_problem, log_dropped_result
 from .._job._settlements import Settlement
 from .._runtime._call_timeout import NoResponse
 from .._runtime._log import log_job
@@ -175,10 +174,9 @@ def _poll_queues(session: Session, function: str, polls: Sequence[Poll]) -> None
 
 def _drop_unstorable_results(session: Session, settlements: Sequence[Settlement]) -> None:
     """Drop each result that the database's encoding cannot store: it would fail all acks."""
-    encoding = session.encoding()
-    if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED):
-        return
     for one in settlements:
-        if one.result is not None and not can_store(one.result, encoding):
-            log_dropped_result(one.job, f"database encoding {encoding} cannot store it")
+        if one.result is None or one.result.isascii():
+            continue
+        if problem := encoding_problem(one.result, session.encoding()):
+            log_dropped_result(one.job, problem)
             one.result = None

@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from datetime import timedelta
 from typing import Any
 
+from ..._db._records import ENCODING_QUERY
 from ...client import Client
 from ...client._internal import Database, Row, database_of
 from .._core._access import DatabaseAccess
@@ -40,7 +41,8 @@ class _JoinedSession:
         return 0  # a drain claims one job at a time
 
     def encoding(self) -> str:
-        return "UTF8"  # a result that another encoding cannot store raises an error in the test
+        ((name,),) = self.select(ENCODING_QUERY)
+        return str(name)
 
 
 class JoinedProgress:

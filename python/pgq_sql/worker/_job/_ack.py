@@ -20,20 +20,16 @@ FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
 """Calls a function with these arguments, and returns its rows or an awaitable for them."""
 
 
-def calls_on(job: HeldJob, conn: object) -> FunctionCall:
-    """Return the `FunctionCall` for a connection of the application."""
-    return partial(database_of(context_of(job).client).call, conn)
-
-
 async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
     """Implement `job.ack(conn=conn, result=value)`."""
     require_may_ack([job])
-    result = encode_given(job, value, job._state.convert_ack_result)
+    database = database_of(context_of(job).client)
+    result = await encode_given(job, value, job._state.convert_ack_result, database, conn)
     if conn is not None and conn is job._state.conn:
         # The end of the job's own transaction acks it, and a second ack would fail.
         job._state.transaction_result = result
     else:
-        await ack_in([job], calls_on(job, conn), result)
+        await ack_in([job], partial(database.call, conn), result)
 
 
 async def ack_in(

@@ -22,8 +22,7 @@ class FrameworkAck:
     def __init__(self, job: HeldJob, conn: Joinable) -> None:
         client = context_of(job).client
         blocking = client if isinstance(client, Client) else blocking_client(client)
-        self._call = partial(database_of(blocking).call, conn)
-        self._job = job
+        self._job, self._database, self._conn = job, database_of(blocking), conn
 
     def one_snapshot(self) -> AbstractContextManager[None]:
         """Keep the worker from writing progress, after which such a transaction could not ack."""
@@ -31,7 +30,10 @@ class FrameworkAck:
 
     def send(self, returned: object = ...) -> None:
         """Ack the job, with the handler's return value if one is given. Raises LeaseLost."""
-        run_blocking(ack_in([self._job], self._call, encode_given(self._job, returned)))
+        job, database, conn = self._job, self._database, self._conn
+        convert = job._state.convert_framework_result
+        result = run_blocking(encode_given(job, returned, convert, database, conn))
+        run_blocking(ack_in([job], partial(database.call, conn), result))
 
     def committed(self) -> None:
         """Record the commit, after which the worker has nothing to send."""

@@ -127,10 +127,9 @@ class HandlerState:
     convert_result: Callable[[object], object] | None = None
     """Converts a return value of the running task to the job's result."""
     convert_ack_result: Callable[[object], object] | None = None
-    """Replaces `convert_result` for `ack(result=...)` in a Celery task.
-
-    Django's `atomic_ack` does not use it, because programs read the plain value that it stores.
-    """
+    """Replaces `convert_result` for `ack(result=...)` in a Celery task."""
+    convert_framework_result: Callable[[object], object] | None = None
+    """Replaces `convert_result` for Django's `atomic_ack` in a Celery task."""
     transaction_result: JsonText | None = None
     """The result with which the open `job.transaction()` will ack the job."""
     gave_result: bool = False

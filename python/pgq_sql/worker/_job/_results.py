@@ -6,44 +6,116 @@ done and a retry would repeat it.
 
 from __future__ import annotations
 
+import json
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from typing import Any
 
+import psycopg
+
+from ..._db._charsets import UNMAPPED, can_store
+from ..._db._json import as_stored
+from ..._db._records import ENCODING_QUERY, server_encoding
 from ..._db._statements import JsonText
 from ...client._internal import database_of
+from ...errors import InvalidArgument, InvalidJson
 from .._runtime._log import log_job
 from ._held_job import HeldJob, context_of
+from ._sync_and_async import resolved
 
 ACKED_WITHOUT_RESULT = "acked without result"
 """The outcome of `settle_and_claim` for a result that is too large."""
 
+_CONVERT_TEXT = "select n from pg_catalog.length(%(text)s::text) n"
 
-def encode_given(
-    job: HeldJob, value: object, convert: Callable[[object], object] | None = None
+
+async def encode_given(
+    job: HeldJob,
+    value: object,
+    convert: Callable[[object], object] | None,
+    database: Any,
+    conn: object,
 ) -> JsonText | None:
-    """Return the result of a handler's own ack, as if the handler had returned `value`."""
+    """Return the result of a handler's ack on `conn`, as if the handler had returned `value`."""
     if value is ...:  # the ack has no result
         return None
     if isinstance(value, BaseException):
         raise value  # a handler may return its failure
     job._state.gave_result = True
     convert = convert or job._state.convert_result
-    return encode_result(job, convert(value) if convert else value)
+    text = encode_result(job, convert(value) if convert else value)
+    if text and not text.isascii() and (problem := await _problem_on(database, conn, text)):
+        log_dropped_result(job, problem)
+        return None
+    return text
 
 
 def encode_result(job: HeldJob, result: object) -> JsonText | None:
     """Return the result as JSON text, or None if there is none to store."""
     if result is None:
         return None
+    database = database_of(context_of(job).client)
     try:
-        return JsonText(database_of(context_of(job).client).encode(result))
-    except BaseException:  # the application's `dumps` may raise anything
-        with suppress(BaseException):  # and so may its log filters
-            log_dropped_result(job, "not JSON serializable")
+        text = database.encode(result)
+        if database.dumps and any(word in text for word in ("NaN", "Infinity", "\\u")):
+            as_stored(json.loads(text))  # the application's `dumps` may write what jsonb rejects
+    except InvalidJson as error:
+        cause = str(error)
+    except BaseException as error:  # the application's `dumps` may raise anything
+        # The message may contain the value, which may be confidential.
+        cause = f"dumps raised {type(error).__name__}"
+    else:
+        return JsonText(text)
+    log_dropped_result(job, f"not JSON serializable: {cause}")
+    return None
+
+
+def encoding_problem(text: str, encoding: str) -> str | None:
+    """Describe the part of a JSON text that the database's encoding is known to lack."""
+    if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED) or can_store(text, encoding):
         return None
+    path = "$"
+    with suppress(ValueError, RecursionError):  # the text may come from the application's `dumps`
+        strings = _strings(json.loads(text), path)
+        path = next((place for place, one in strings if not can_store(one, encoding)), path)
+    return f"database encoding {encoding} cannot store it: {path} has an unsupported character"
 
 
 def log_dropped_result(job: HeldJob, reason: str) -> None:
     """Log why the job is acked without its result."""
-    log_job(logging.WARNING, job, "result dropped: %s", reason, logger=context_of(job).log)
+    with suppress(BaseException):  # the application's log filters may raise anything
+        log_job(logging.WARNING, job, "result dropped: %s", reason, logger=context_of(job).log)
+
+
+async def _problem_on(database: Any, conn: object, text: str) -> str | None:
+    """Like `encoding_problem`, for the database of `conn`, whose transaction must not fail."""
+    if isinstance(conn, psycopg.Connection | psycopg.AsyncConnection) and not conn.closed:
+        encoding = server_encoding(conn)
+    else:
+        ((encoding,),) = await resolved(database.select(conn, ENCODING_QUERY, {}))
+    if encoding not in UNMAPPED:
+        return encoding_problem(text, encoding)
+    # Only the server knows these encodings. The handler may hold the last connection of a pool.
+    with suppress(psycopg.OperationalError):  # without a second connection, the ack may still work
+        other = await resolved(database.connect())
+        try:
+            await resolved(database.select(other, _CONVERT_TEXT, {"text": str(text)}))
+        except InvalidArgument:
+            return f"database encoding {encoding} cannot store it"
+        finally:
+            await resolved(other.close())
+    return None
+
+
+def _strings(value: object, path: str) -> Iterator[tuple[str, str]]:
+    """Yield the path and the text of each string and key in a JSON value."""
+    if isinstance(value, str):
+        yield path, value
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _strings(item, f"{path}[{index}]")
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            yield f"a key of {path}", key
+            yield from _strings(item, f"{path}.{key}")

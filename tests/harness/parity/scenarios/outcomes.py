@@ -26,10 +26,13 @@ async def result(_job):
     return {"values": [2**70, 0.1, "é\n", None, True]}
 
 
-NOT_JSON = "WARNING result dropped: not JSON serializable"
+NOT_JSON = "WARNING result dropped: not JSON serializable: "
 
 
-@scenario(log=[NOT_JSON], in_tasks={"log": ["WARNING *cannot be converted*", NOT_JSON]})
+@scenario(
+    log=[NOT_JSON + "$: function is not JSON"],
+    in_tasks={"log": [NOT_JSON + "*cannot be converted*"]},
+)
 async def result_that_is_not_json(_job):
     return lambda: None
 
