@@ -115,6 +115,7 @@ class Cluster:
     port on Windows. The data is stored in that directory too, unless `data` names one to keep.
     A server that already runs on `data` is used as it is, and `close` leaves it running.
     Any other server also stops when this process ends, unless `detach` was called.
+    `hba` is the text of pg_hba.conf for a new data directory.
     """
 
     def __init__(
@@ -124,6 +125,7 @@ class Cluster:
         *,
         data: Path | None = None,
         parent: Path | None = None,
+        hba: str | None = None,
     ) -> None:
         exists = data is not None and (data / "PG_VERSION").exists()
         major = int((data / "PG_VERSION").read_text()) if data and exists else None
@@ -142,6 +144,8 @@ class Cluster:
                 self._watchdog.callback(cancel)
                 if not exists:
                     self._initdb()
+                    if hba is not None:
+                        (self.data / "pg_hba.conf").write_text(hba)
                 self._start(settings or {})
             lock_file = (self.data / "postmaster.pid").read_text().splitlines()
             pid, _, _, port, socket_directory, address, *_ = lock_file

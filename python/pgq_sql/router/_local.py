@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import secrets
 import socket
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -51,18 +50,18 @@ def start_cluster(cleanup: ExitStack, shards: int, *, fsync: bool) -> LocalClust
         return f"postgresql://postgres:{password}@{HOST}:{server.port}/postgres"
 
     def start(port: int) -> Cluster:
-        settings = {"listen_addresses": HOST, "port": port, "hba_file": hba.name, "fsync": fsync}
-        server = cleanup.enter_context(Cluster(bindir, settings))
+        settings = {"listen_addresses": HOST, "port": port, "fsync": fsync}
+        server = cleanup.enter_context(Cluster(bindir, settings, hba=_HBA))
         with psycopg.connect(server.uri) as conn:
             conn.execute(sql.SQL("alter role postgres password {}").format(password))
         return server
 
-    # The servers may run as another user, who cannot always enter TMPDIR.
-    with tempfile.NamedTemporaryFile(dir="/tmp") as hba, ThreadPoolExecutor() as executor:
-        Path(hba.name).write_text(_HBA)
-        Path(hba.name).chmod(0o644)
+    with ThreadPoolExecutor() as executor:
         servers = list(executor.map(start, _free_ports(1 + shards)))
     dsn, *shard_dsns = map(uri, servers)
+    with psycopg.connect(dsn) as conn:
+        # Otherwise a client that gives up on a frozen shard leaves its session on the router.
+        conn.execute("alter database postgres set client_connection_check_interval = '2s'")
     for number, shard_dsn in enumerate(shard_dsns):
         _install.migrate(shard_dsn, shard=number)
         (add_shard if number else install)(dsn, shard_dsn)

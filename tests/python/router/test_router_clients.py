@@ -4,6 +4,7 @@ import asyncio
 import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from datetime import timedelta
 
 import psycopg
@@ -13,9 +14,11 @@ from starlette.testclient import TestClient
 
 from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, Schedule, Worker, router
 from pgq_sql._db._conninfo import with_address
+from pgq_sql._local_server._launcher import run_as
 from pgq_sql.cli._commands import enqueue
 from pgq_sql.cli._commands.demo import _work
 from pgq_sql.metrics import QueueMetrics
+from pgq_sql.router._local import start_cluster
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.web import create_app
 from support.client.drivers import DRIVERS, KINDS
@@ -295,6 +298,18 @@ def test_dashboard_offers_changes_only_to_admins(cluster, router_server, server)
         with TestClient(create_app(dsn, auth=lambda _: True)) as web:
             page = web.get("/queue?name=q1")
         assert (page.status_code, ">Pause<" in page.text) == (200, capability == "admin")
+
+
+def test_a_local_router_checks_its_clients_and_can_restart(router_server):
+    with ExitStack() as cleanup:
+        local = start_cluster(cleanup, 0, fsync=False)
+        (server,) = local.servers
+        restart = (server.bindir / "pg_ctl", "-D", server.data, "restart")
+        run_as(server.account, server.directory, *restart)
+        with psycopg.connect(local.dsn) as conn:
+            assert conn.execute("show client_connection_check_interval").fetchone() == ("2s",)
+        with pytest.raises(psycopg.OperationalError, match="password"):
+            psycopg.connect(local.dsn, password="wrong")
 
 
 def test_demo_on_four_servers(router_server, monkeypatch):
