@@ -14,7 +14,7 @@ from psycopg.errors import QueryCanceled
 
 from .._schema._install import SCHEMA
 from ..client import Client
-from ._connection import open_client
+from ._connection import open_client, warn_of_missing_shards
 from ._host import current_host
 from ._input.options import OptionGroup
 from ._output.messages import FAILED, fail, format_error
@@ -80,6 +80,7 @@ class Invocation:
     context: typer.Context
     capability: str
     cleanup: ExitStack
+    lists_all_shards: bool
     dsn: str
     schema: str
     as_json: bool
@@ -87,7 +88,11 @@ class Invocation:
     @cached_property
     def client(self) -> Client:
         """The client. It connects on first use, so a command can check its input before that."""
-        return self.cleanup.enter_context(self.connect())
+        client = self.cleanup.enter_context(self.connect())
+        # The check waits for every shard, which a command about one queue or job must not do.
+        if self.lists_all_shards:
+            warn_of_missing_shards(client)
+        return client
 
     def connect(self) -> AbstractContextManager[Client]:
         """Open a separate client for the duration of a block."""
@@ -155,8 +160,9 @@ def command(
                     if (value := values.pop(option.name)) is not option.default
                 }
                 values[name] = group.value_of(given)
+            lists_all_shards = capability == "observer" and not _names_queue_or_job(values)
             with ExitStack() as cleanup:
-                invocation = Invocation(context, capability, cleanup, **common)
+                invocation = Invocation(context, capability, cleanup, lists_all_shards, **common)
                 if host := current_host.get():
                     invocation.reject(
                         f"with {host.name}, which reads the settings", *CONNECTION_OPTIONS
@@ -179,6 +185,12 @@ def command(
         return run
 
     return decorate
+
+
+def _names_queue_or_job(values: dict[str, Any]) -> bool:
+    """Return whether a command's arguments or its filter restrict it to given queues or a job."""
+    given = values | values.get("job_filter", {})
+    return any(given.get(name) for name in (*_NAMES_OF_QUEUES, "job_id"))
 
 
 @contextmanager

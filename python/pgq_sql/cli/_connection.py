@@ -70,8 +70,6 @@ def open_client(dsn: str, schema: str, capability: str) -> Iterator[Client]:
             if error.sqlstate is not None:
                 raise
             raise _install.Unreachable(_install.with_hint(error), hint=_dsn_hint(dsn)) from error
-        if capability == "observer":
-            warn_of_missing_shards(client)
         yield client
 
 

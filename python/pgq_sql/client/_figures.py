@@ -20,6 +20,7 @@ from ..models import CrashingJob, ErrorCount, LetterCount, QueueState, RetryingC
 from ..words import Substate
 from . import Client
 from ._earlier_schemas import MISSING_FUNCTION
+from ._shard_scope import on_shards_of
 
 EXACT = 200_000
 """The bound of an exact count. It exceeds the size at which `estimate_jobs` calls a queue large."""
@@ -73,17 +74,25 @@ class Count:
 class Figures:
     """Counts jobs, with one sample for the estimates. A queue of None stands for all queues.
 
-    With `stop_at`, a large queue is counted up to that bound, and nothing is estimated.
+    With `stop_at`, a large queue is counted up to that bound, and nothing is estimated. With
+    `queues`, a router reads only their shards.
     """
 
-    def __init__(self, client: Client, history: bool = False, stop_at: int | None = None) -> None:
-        self._client, self._stop_at = client, stop_at
+    def __init__(
+        self,
+        client: Client,
+        history: bool = False,
+        stop_at: int | None = None,
+        queues: Sequence[str | None] = (),
+    ) -> None:
+        self._client, self._stop_at, self._queues = client, stop_at, queues
         # The large queues, each with whether this applies to its history.
         self._large: set[tuple[str | None, bool]] = set()
         # Jobs by queue, task, group, and state or substate. None stands for any of the first three.
         self._sample = Counter[tuple[str | None, ...]]()
         try:
-            rows, self.has_sample = client.estimate_jobs(history=history), True
+            with on_shards_of(client, *queues) as scoped:
+                rows, self.has_sample = scoped.estimate_jobs(history=history), True
         except MISSING_FUNCTION:
             rows, self.has_sample, self._stop_at = [], False, stop_at or UNSAMPLED_BOUND
         for row in rows:
@@ -162,16 +171,18 @@ class Figures:
 
     def dead_letters(self, queue: str | None = None) -> list[LetterCount]:
         """Count the dead letters of each origin, exactly unless a dead-letter queue is large."""
-        rows = self._client.count_dead_letters(queue)
-        stopped = [row.dead_letter_queue for row in rows if not row.exact]
-        if stopped and not any(map(self.is_large, stopped)):
-            return self._client.count_dead_letters(queue, bound=EXACT)
+        with on_shards_of(self._client, *self._queues) as scoped:
+            rows = scoped.count_dead_letters(queue)
+            stopped = [row.dead_letter_queue for row in rows if not row.exact]
+            if stopped and not any(map(self.is_large, stopped)):
+                return scoped.count_dead_letters(queue, bound=EXACT)
         return rows
 
     def crashes(self) -> dict[tuple[str, str | None], CrashingJob]:
         """Return the job with the most crashes for each queue and task that has a crashing job."""
         try:
-            jobs = self._client.crashing_jobs()
+            with on_shards_of(self._client, *self._queues) as scoped:
+                jobs = scoped.crashing_jobs()
         except MISSING_FUNCTION:
             return {}
         # The job with the most crashes comes first.

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from .._db._statements import ADAPTERS
 from ..errors import translated
 from . import Client
+from ._shard_scope import SET_SCOPE
 from ._sync.isolation import read_committed
 
 GROUP_LIMITS = ("group_limit", "rate_limit", "rate_interval")
@@ -33,6 +34,7 @@ def edit_group_limits(
         # Without settings, alter_queue only takes the lock that set_group_limits also takes. No
         # other change can then fall between the read and the write, except through a router.
         database.execute(conn, "alter_queue", queue=queue)
+        database.run(conn, database.statements.fill(SET_SCOPE), {"queues": [queue]})
         row = database.run(conn, database.statements.fill(_READ), group).fetchone()
         limits = dict(zip(GROUP_LIMITS, row or [None] * len(GROUP_LIMITS), strict=True)) | {**edits}
         ((changed,),) = database.run(conn, database.statements.fill(_SET), group | limits)

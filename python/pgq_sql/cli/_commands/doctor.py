@@ -3,7 +3,9 @@
 import secrets
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from operator import attrgetter
+from threading import Timer
 
 import psycopg
 from psycopg import sql
@@ -11,16 +13,19 @@ from psycopg import sql
 from ..._schema import _install
 from ...client import Client
 from ...client._internal import database_of
-from ...errors import VersionMismatch
+from ...errors import PgqError, VersionMismatch
 from ...models import Finding
 from ...worker._internal import PROBE_CHANNEL, TIMINGS
 from .._command import Invocation, Result, command
-from .._output.messages import is_unreachable
+from .._connection import warn_of_missing_shards
+from .._output.messages import is_unreachable, print_note
 from .._output.tables import Table
 
 MAX_CLOCK_SKEW = 2.0
 """The largest clock difference that is not reported, in seconds."""
 CLOCK_SAMPLES = 3
+NOTE_AFTER = 5.0
+"""The number of seconds after which the command says what it is waiting for."""
 PROBE_TIMEOUT = TIMINGS.probe_timeout
 SKIPPED_ON_ROUTER = Finding(
     "info",
@@ -38,11 +43,18 @@ def doctor(ctx: Invocation) -> Result:
     Exit with 1 if a finding is an error.
     """
     try:
-        findings = [*ctx.client.doctor(), *_check_clocks(ctx.client)]
-        if ctx.client.is_router():
+        with _waiting_for("the database"):
+            # `ctx.client` would wait for all shards at once.
+            client = ctx.cleanup.enter_context(ctx.connect())
+        if is_router := client.is_router():
+            _wait_for_shards(client)
+        with _waiting_for("the database's health checks"):
+            warn_of_missing_shards(client)
+            findings = [*client.doctor(), *_check_clocks(client)]
+        if is_router:
             findings.append(SKIPPED_ON_ROUTER)
         else:
-            findings += _check_notifications(ctx.client)
+            findings += _check_notifications(client)
     except VersionMismatch as error:
         hint = error.hint or ""
         if error._names_pgq_migrate:
@@ -52,6 +64,26 @@ def doctor(ctx: Invocation) -> Result:
     table = Table(names, map(attrgetter(*names), findings), wrap=True)
     text = table if findings else "no problems found in the schema, notifications or clocks"
     return Result(findings, text, failed=any(item.severity == "error" for item in findings))
+
+
+@contextmanager
+def _waiting_for(subject: str) -> Iterator[None]:
+    """Name the subject on stderr if the block takes long."""
+    timer = Timer(NOTE_AFTER, print_note, [f"pgq: waiting for {subject}"])
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
+def _wait_for_shards(client: Client) -> None:
+    """Call each shard separately, in order to name one that does not answer."""
+    query = database_of(client).query
+    for (shard,) in query("select number from {schema}.shard order by number"):
+        # The health checks report a shard that fails.
+        with _waiting_for(f"shard {shard}"), suppress(PgqError, psycopg.Error):
+            query("select * from {schema}._on_shard_number(%(shard)s::int, false)", shard=shard)
 
 
 def _check_clocks(client: Client) -> Iterator[Finding]:

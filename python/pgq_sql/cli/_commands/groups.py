@@ -8,6 +8,7 @@ from ..._text._durations import format_duration
 from ..._text._group_reasons import group_reason
 from ...client import Client
 from ...client._group_limits import GROUP_LIMITS, edit_group_limits
+from ...client._shard_scope import on_shards_of
 from .._command import Invocation, Result, command
 from .._input.options import (
     OptionGroup,
@@ -88,7 +89,8 @@ def list_(
 
 
 def _list(client: Client, queue: str | None) -> Result:
-    found = client.group_settings(queue)
+    with on_shards_of(client, queue) as scoped:
+        found = scoped.group_settings(queue)
     if queue is not None and not found:
         client.retry_window(queue)  # raises QueueNotFound for a mistyped name
     names = ("queue", "group", "group limit", "rate limit", "rate interval", "paused until")

@@ -56,9 +56,9 @@ class Stats(QueueState):
     awaiting_signal: int | None = None
 
 
-def _read(client: Client, names: Sequence[str] | None = None, as_json: bool = False) -> list[Stats]:
-    figures = Figures(client, stop_at=JSON_BOUND if as_json else None)
-    letters = {one.origin: one for one in compatibility.dead_letters(client)}
+def _read(client: Client, names: Sequence[str] = (), as_json: bool = False) -> list[Stats]:
+    figures = Figures(client, stop_at=JSON_BOUND if as_json else None, queues=names)
+    letters = {one.origin: one for one in compatibility.dead_letters(client, *names)}
     found = []
     for item, counts in figures.queues(NAMED_QUEUES, names=names) if names else figures.queues():
         # The rates have no estimate, so they need a higher bound than a large queue gets.
@@ -78,7 +78,7 @@ def stats(
 
     Counts of large queues are estimates, or lower bounds with --json.
     """
-    found = _read(ctx.client, queue, ctx.as_json)
+    found = _read(ctx.client, queue or (), ctx.as_json)
     table = Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=_optional(found))
     return Result(found, table)
 

@@ -31,7 +31,8 @@ def tasks(
     ] = None,
 ) -> Result:
     """Show the jobs, failures and run times of each task."""
-    figures, found = Figures(ctx.client, stop_at=JSON_BOUND if ctx.as_json else None), []
+    figures = Figures(ctx.client, stop_at=JSON_BOUND if ctx.as_json else None, queues=[queue])
+    found = []
     for stats, counts in figures.tasks(queue, period):
         numbers: dict[str, Any] = {name: int(count) for name, count in counts.items()}
         found.append(replace(stats, **numbers))

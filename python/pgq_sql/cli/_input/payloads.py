@@ -13,6 +13,7 @@ import typer
 
 from ...client import Client
 from ...client._internal import database_of
+from ...client._shard_scope import on_shards_of
 from ...errors import NotAllowed
 from .._output.messages import warn
 from .lines import CHUNK, Limit, numbered_lines, read_text
@@ -29,9 +30,11 @@ def payload_limit(
     """Return the input limit for a queue, or for any queue."""
 
     def limit() -> int:
+        query = "select queue, max_payload from {schema}.queues"
         with connect() as client:
             try:
-                rows = database_of(client).query("select queue, max_payload from {schema}.queues")
+                with on_shards_of(client, queue) as scoped:
+                    rows = database_of(scoped).query(query)
             except NotAllowed:  # A producer cannot read the view.
                 return MAX_PAYLOAD
         # White space and escape sequences make the input longer than the stored text.

@@ -14,6 +14,7 @@ from psycopg.errors import UndefinedFunction, UndefinedTable
 from ...client import Client, _follow_ups, _views
 from ...client._figures import Figures
 from ...client._internal import database_of
+from ...client._shard_scope import on_shards_of
 from ...errors import NotAllowed, VersionMismatch
 from ...filters import JobFilter
 from ...models import (
@@ -46,9 +47,9 @@ def _if_available(read: Callable[[], T], otherwise: T) -> T:
         return otherwise
 
 
-def dead_letters(client: Client) -> list[LetterCount]:
-    """Count the dead letters of each queue."""
-    return _if_available(Figures(client).dead_letters, [])
+def dead_letters(client: Client, *queues: str | None) -> list[LetterCount]:
+    """Count the dead letters of each queue. A router reads only the shards of `queues`, if any."""
+    return _if_available(Figures(client, queues=queues).dead_letters, [])
 
 
 def queues_to_reconfigure(client: Client, queue: str) -> list[str]:
@@ -57,7 +58,9 @@ def queues_to_reconfigure(client: Client, queue: str) -> list[str]:
         return []
     query = "select dead_letter_queue from {schema}.queues where queue = %(queue)s::text"
     filters: list[JobFilter] = [{"queue": queue}]
-    for (letters,) in database_of(client).query(query, queue=queue):
+    with on_shards_of(client, queue) as scoped:
+        rows = database_of(scoped).query(query, queue=queue)
+    for (letters,) in rows:
         filters += [{"queue": letters, "payload_has": {"queue": queue}}] if letters else []
     return [
         one["queue"] for one in filters if client.change_jobs("reconfigure", one, n=1, dry_run=True)
@@ -118,14 +121,15 @@ def waits(client: Client, job_id: int) -> list[WaitState]:
     return _if_available(lambda: client.get_waits(job_id), [])
 
 
-def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
-    """Return the substates of those jobs that have one, by id."""
+def substates(client: Client, jobs: Iterable[JobState], queue: str | None) -> dict[int, str]:
+    """Return the substates of those jobs that have one, by id. `queue` has them all, if given."""
     ids = [job.job_id for job in jobs if job.state in ("ready", "scheduled")]
     if not ids or client.schema_version() < "0004":
         return {}
     found: dict[int, str] = {}
-    for start in range(0, len(ids), 1000):
-        found |= _views.substates(client, ids[start : start + 1000])
+    with on_shards_of(client, queue) as scoped:
+        for start in range(0, len(ids), 1000):
+            found |= _views.substates(scoped, ids[start : start + 1000])
     return found
 
 

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from ...client import Client
 from ...client._internal import database_of
+from ...client._shard_scope import on_shards_of
 from ...words import JobAction, State
 from .._output.messages import print_note
 from .._output.values import pluralize
@@ -43,7 +44,8 @@ def oldest_dead(client: Client, queue: str, n: int | None) -> list[int]:
         "select job_id from {schema}.dead_jobs where queue = %(queue)s"
         " order by dead_at limit %(n)s::bigint"
     )
-    return [row[0] for row in database_of(client).query(query, queue=queue, n=n)]
+    with on_shards_of(client, queue) as scoped:
+        return [row[0] for row in database_of(scoped).query(query, queue=queue, n=n)]
 
 
 def ready_jobs(client: Client, queue: str) -> list[int]:
@@ -52,7 +54,8 @@ def ready_jobs(client: Client, queue: str) -> list[int]:
         "select job_id from {schema}.jobs where queue = %(queue)s and state = 'ready'"
         " order by priority desc, run_at, job_id"
     )
-    return [row[0] for row in database_of(client).query(query, queue=queue)]
+    with on_shards_of(client, queue) as scoped:
+        return [row[0] for row in database_of(scoped).query(query, queue=queue)]
 
 
 def left_dead(
@@ -82,7 +85,8 @@ def _died_before_creation(client: Client, queue: str) -> set[int]:
         "select d.job_id from {schema}.dead_jobs d join {schema}.queues q using (queue)"
         " where queue = %(queue)s and d.dead_at < q.created_at"
     )
-    return {row[0] for row in database_of(client).query(query, queue=queue)}
+    with on_shards_of(client, queue) as scoped:
+        return {row[0] for row in database_of(scoped).query(query, queue=queue)}
 
 
 def predict_redrive(client: Client, ids: Collection[int]) -> dict[int, str]:

@@ -191,16 +191,22 @@ end
 $$;
 
 -- _targets: returns the shard of a queue, or for null all shards in order. A call may omit an
--- optional shard if it is down.
+-- optional shard if it is down. The private setting pgq_sql.read_queues reduces all shards to those
+-- of some queues; see client/_shard_scope.py.
 create or replace function _targets(queue text)
 returns table (number integer, optional boolean)
 language plpgsql
 rows 4
 set search_path from current
 as $$
+declare
+  wanted constant text[] := nullif(current_setting('pgq_sql.read_queues', true), '');
 begin
   if queue is null then
-    return query select s.number, true from shard s order by 1;
+    return query
+    select s.number, true from shard s
+    where wanted is null or s.number in (select _placed_on(name) from unnest(wanted) name)
+    order by 1;
   end if;
   if not found then
     return query select _route_queue(queue), false;

@@ -57,7 +57,11 @@ declare
   actual integer;
 begin
   schema := current_schema();
-  for shard, conninfo in select s.number, s.conninfo from shard s order by 1 loop
+  for shard, conninfo in
+    select s.number, s.conninfo from shard s
+    where s.number in (select t.number from _targets(null) t)
+    order by 1
+  loop
     begin
       select n.value, v.value into actual, schema_version
       from _on_shard_number(shard, false) n, _on_schema_version(shard, false) v;
