@@ -19368,6 +19368,10 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
 
+To enqueue a job for each row of a query, write `select count(pgq_sql.enqueue(...)) from t`. Without
+`count`, the function runs only for the rows that the driver fetches. Do not write
+`select (pgq_sql.enqueue(...)).*`, which calls it once per result column and adds two jobs.
+
 Arguments:
   queue: The name of the queue.
   payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
@@ -34964,7 +34968,7 @@ Arguments:
 Errors: JQ001, 22023.
 
 Example:
-  select pgq_sql.enqueue('emails', group_key => 'acme') from generate_series(1, 3);
+  select count(pgq_sql.enqueue('emails', group_key => 'acme')) from generate_series(1, 3);
   select pgq_sql.pause_group('emails', 'acme');
   select group_key, jobs, reason from pgq_sql.largest_groups('emails');
   -- acme | 3 | group paused
@@ -41241,7 +41245,8 @@ begin
     format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
       g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
     'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+      'or pause the group with pause_group and then cancel its jobs. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
@@ -45342,7 +45347,8 @@ Errors: JQ001, 22023; 25001 above READ COMMITTED.
 
 Example:
   select pgq_sql.create_queue('events');
-  select pgq_sql.enqueue('events', group_key => key) from unnest(array['ada', 'bob', 'ada']) key;
+  select count(pgq_sql.enqueue('events', group_key => key))
+  from unnest(array['ada', 'bob', 'ada']) key;
   select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
   -- {ada,ada}
 $comment$;

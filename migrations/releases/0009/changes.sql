@@ -1553,7 +1553,8 @@ begin
     format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
       g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
     'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+      'or pause the group with pause_group and then cancel its jobs. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
@@ -1604,6 +1605,28 @@ end
 $$;
 
 comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold slots, and schedules that skip their ticks.';
+
+comment on function claim_group is $comment$
+Leases up to `n` jobs of one group, for a handler that processes them as a batch.
+
+Returns the columns of `claim`, with the jobs in group order. Settle them in that order. Jobs
+without a group are batched with each other.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('events');
+  select count(pgq_sql.enqueue('events', group_key => key))
+  from unnest(array['ada', 'bob', 'ada']) key;
+  select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
+  -- {ada,ada}
+$comment$;
 
 create or replace function declare_schedules(
   application text,
@@ -1704,6 +1727,127 @@ begin
   end if;
 end
 $$;
+
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired and is not running, has lost the lease of its
+  last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
+* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
+  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
+  it deletes signals that the job has not received.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
+
+To enqueue a job for each row of a query, write `select count(pgq_sql.enqueue(...)) from t`. Without
+`count`, the function runs only for the rows that the driver fetches. Do not write
+`select (pgq_sql.enqueue(...)).*`, which calls it once per result column and adds two jobs.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
+    the call warns.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them. If they all end before its ack, the job ends with a warning, so
+    prefer `wait_for_children`.
+  depends_on: Up to 1000 live jobs that must finish first.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `run` for children and `cancel` for dependencies.
+  headers: A JSON object of up to `max_payload` bytes.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
+    has cancelled.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
+    queue's retry settings.
+  on_failure: A job that the transaction in which this job dies enqueues, as an object of up to 8192
+    bytes. It has `queue`, and can have `headers`, `priority`, `delay`, the arguments from
+    `max_attempts` to `retry_jitter`, and `options` with the four keys above. Its payload is
+    `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
+    and `error`.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;
+
+comment on function largest_groups is $comment$
+Returns the groups of a queue that have most live jobs, largest first, and what holds each back.
+
+`jobs` counts the group's live jobs in all states, and `running` those that run. If the group has
+more than `bound` jobs, `exact` is false and the counts are lower bounds.
+
+`sampled` is the same in all rows. It is true if the queue has more than 1,000 groups, or too many
+large ones to count. The function then also relies on a sample of the jobs. It finds a group that
+holds a large part of all jobs, but can miss one that is only somewhat larger than the others.
+
+`reason`, `detail` and `until` are the main reason of `explain_job` for the group's next job, or
+null if that job only waits for its turn in the queue. The reason `group` means that all slots are
+in use. If the job ahead is not running, its own reason takes that place, such as `backoff`. A
+suspended job is the reason only if no other job is due or scheduled. `blocking_job_id` is the job
+that the reason concerns, or null for a pause or a limit.
+
+Arguments:
+  queue: The name of the queue.
+  n: The maximum number of groups, 1 to 100.
+  bound: The number of jobs at which the count of a group stops, at least 1.
+
+Errors: JQ001, 22023.
+
+Example:
+  select count(pgq_sql.enqueue('emails', group_key => 'acme')) from generate_series(1, 3);
+  select pgq_sql.pause_group('emails', 'acme');
+  select group_key, jobs, reason from pgq_sql.largest_groups('emails');
+  -- acme | 3 | group paused
+$comment$;
 
 create or replace function schema_version()
 returns text

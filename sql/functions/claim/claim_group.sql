@@ -38,7 +38,8 @@ Errors: JQ001, 22023; 25001 above READ COMMITTED.
 
 Example:
   select pgq_sql.create_queue('events');
-  select pgq_sql.enqueue('events', group_key => key) from unnest(array['ada', 'bob', 'ada']) key;
+  select count(pgq_sql.enqueue('events', group_key => key))
+  from unnest(array['ada', 'bob', 'ada']) key;
   select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
   -- {ada,ada}
 $comment$;

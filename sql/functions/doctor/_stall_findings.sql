@@ -21,7 +21,8 @@ begin
     format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
       g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
     'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+      'or pause the group with pause_group and then cancel its jobs. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;

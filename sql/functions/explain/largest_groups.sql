@@ -105,7 +105,7 @@ Arguments:
 Errors: JQ001, 22023.
 
 Example:
-  select pgq_sql.enqueue('emails', group_key => 'acme') from generate_series(1, 3);
+  select count(pgq_sql.enqueue('emails', group_key => 'acme')) from generate_series(1, 3);
   select pgq_sql.pause_group('emails', 'acme');
   select group_key, jobs, reason from pgq_sql.largest_groups('emails');
   -- acme | 3 | group paused

@@ -107,6 +107,10 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
 
+To enqueue a job for each row of a query, write `select count(pgq_sql.enqueue(...)) from t`. Without
+`count`, the function runs only for the rows that the driver fetches. Do not write
+`select (pgq_sql.enqueue(...)).*`, which calls it once per result column and adds two jobs.
+
 Arguments:
   queue: The name of the queue.
   payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
