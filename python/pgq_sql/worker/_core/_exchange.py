@@ -81,34 +81,48 @@ class Exchange:
             with open_session() as session:
                 self._pause_groups(session, pausing, lock_timeout)
         self._flush_progress([one.job for one in settlements], open_session, lock_timeout)
-        pending = []
-        for one in settlements:
-            if one.job._claim.needs_settlement and one.verb != "abandon":
-                pending.append(one)
-            else:
-                reply.responses[one] = one.job._claim.outcome or "lost"
+        pending = _answer_locally(settlements, reply)
         if not pending and not reply.polls:
             return
         claims = [poll for poll in reply.polls if poll.request.n]
+        checks = [poll for poll in reply.polls if not poll.request.n]
         with open_session() as session:
-            if pending or claims:
-                _drop_unstorable_results(session, pending)
-                call = session, self._claimer, pending, claims, lock_timeout, reply
-                if Feature.COMBINED_CALL in self._features:
-                    combined_call(*call, self._features)
-                else:
-                    self._fallbacks.separate_calls(*call)
+            _drop_unstorable_results(session, pending)
+            self._settle_and_claim(session, pending, claims, lock_timeout, reply)
             # Only the session that claimed knows whether the claim stopped early.
-            unanswered = [
-                one for one in claims if one.outcome == "unknown" and not any(one.batches)
-            ]
-            if asking := [one for one in unanswered if one.request.with_due_time]:
-                self._fallbacks.ask_next_claim(session, asking, self._features)
-            if checks := [poll for poll in reply.polls if not poll.request.n]:
-                self._check_queues(session, checks)
+            self._ask_missing_due_times(session, claims)
+            self._check_queues(session, checks)
+
+    def _settle_and_claim(
+        self,
+        session: Session,
+        settlements: Sequence[Settlement],
+        claims: Sequence[Poll],
+        lock_timeout: float,
+        reply: Reply,
+    ) -> None:
+        if not settlements and not claims:
+            return
+        arguments = session, self._claimer, settlements, claims, lock_timeout, reply
+        if Feature.COMBINED_CALL in self._features:
+            combined_call(*arguments, self._features)
+        else:
+            self._fallbacks.separate_calls(*arguments)
+
+    def _ask_missing_due_times(self, session: Session, claims: Sequence[Poll]) -> None:
+        """Ask when to claim again, for each empty claim whose response did not say so."""
+        unanswered = [
+            poll
+            for poll in claims
+            if poll.outcome == "unknown" and not any(poll.batches) and poll.request.with_due_time
+        ]
+        if unanswered:
+            self._fallbacks.ask_next_claim(session, unanswered, self._features)
 
     def _check_queues(self, session: Session, polls: Sequence[Poll]) -> None:
         """Ask when each queue needs a claim, allowing for open producers if the schema can."""
+        if not polls:
+            return
         if Feature.POLLS_EXPECTING_COMMITS in self._features:
             try:
                 _poll_queues(session, "poll_queues_expecting_commits", polls)
@@ -162,6 +176,17 @@ class Exchange:
                 word = "for" if is_duration else "until"
                 log_job(logging.INFO, job, "group %r paused %s %s", job.group_key, word, pause)
             one.pause = None
+
+
+def _answer_locally(settlements: Sequence[Settlement], reply: Reply) -> list[Settlement]:
+    """Answer the settlements of ended or abandoned claims, and return those that need a call."""
+    pending = []
+    for one in settlements:
+        if one.job._claim.needs_settlement and one.verb != "abandon":
+            pending.append(one)
+        else:
+            reply.responses[one] = one.job._claim.outcome or "lost"
+    return pending
 
 
 def _poll_queues(session: Session, function: str, polls: Sequence[Poll]) -> None:
