@@ -5962,12 +5962,16 @@ return 3;
 
 comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
 
--- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
+-- _due_before_wait: returns the run time that a job would have if its handler were not waiting.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
---         the history or an expiry. A job that runs again calls its wait, which restores the time.
+-- Notes:  A handler that sleeps or waits for a signal releases its job with a future run time: the
+--         wait's deadline, or 100 years ahead if it has none. If `due`, the job's run time, was set
+--         in this way, the result is the time at which the wait began. Otherwise it is `due`.
+--         Callers use the result when they store a dead or cancelled job, or compute an expiry.
+--         With `due` itself, a restored job or an expiry could lie 100 years ahead.
+--         A restored job does not lose its wait, because its handler runs and waits again.
 create or replace function _due_before_wait(job_id bigint, due timestamptz)
 returns timestamptz
 language plpgsql
@@ -5986,7 +5990,7 @@ begin
 end
 $$;
 
-comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
+comment on function _due_before_wait is 'Private: returns the run time that a job would have if its handler were not waiting.';
 
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.

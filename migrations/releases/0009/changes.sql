@@ -27,6 +27,8 @@ $$;
 
 comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
 
+comment on function _due_before_wait is 'Private: returns the run time that a job would have if its handler were not waiting.';
+
 create or replace function _last_failed_run(j job, clock timestamptz)
 returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
 language sql
