@@ -183,7 +183,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except BuildError as error:
         print(error, file=sys.stderr)
         return 1
-    print(f'release {opened.schema} is open. Continue with "Open a release" in CONTRIBUTING.md')
+    print(f"release {opened.schema} is open. Continue with the steps in docs/internals/releases.md")
     return 0
 
 

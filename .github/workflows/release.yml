@@ -1,4 +1,4 @@
-# CONTRIBUTING.md has the steps of a release, and the settings that this workflow needs.
+# docs/internals/releases.md has the steps of a release, and the settings that this workflow needs.
 name: Release
 
 on:
