@@ -1,5 +1,6 @@
 """Sphinx's settings for the site that tools/build_docs.py builds."""
 
+import json
 import shutil
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,7 @@ root_doc = "README"
 extensions = ["myst_parser"]
 html_theme = "furo"
 html_static_path = ["static"]
-html_css_files = ["diagrams.css"]
+html_css_files = ["code.css", "diagrams.css"]
 html_copy_source = html_show_copyright = html_use_index = False
 
 # Read the pages as GitHub does.
@@ -55,9 +56,19 @@ def collapse_navigation(_app: Sphinx, _page: str, _template: str, context: Any, 
     context["toctree"] = lambda **options: toctree(**{**options, "collapse": True})
 
 
+def guide_headings(app: Sphinx) -> dict[str, list[str]]:
+    """Return the headings of each guide, which ranking.js compares with the query."""
+    return {
+        page: [title.astext() for title in app.env.get_doctree(page).findall(nodes.title)]
+        for page in sorted(app.env.found_docs)
+        if page.startswith("docs/howto/")
+    }
+
+
 def add_scripts(app: Sphinx, page: str, _template: str, _context: Any, tree: Any) -> None:
     """Load each script only on the pages that need it."""
     if page == "search":
+        app.add_js_file(None, body=f"const guideHeadings = {json.dumps(guide_headings(app))};")
         app.add_js_file("ranking.js", loading_method="defer")
     blocks = tree.findall(nodes.literal_block) if tree else ()
     if MERMAID.exists() and any(block.get("language") == "mermaid" for block in blocks):

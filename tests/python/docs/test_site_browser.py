@@ -76,6 +76,38 @@ def test_search_finds_the_page_first_or_second(page, query, found):
     assert found in search(page, query)[:2]
 
 
+@pytest.mark.parametrize(
+    ("query", "guide"),
+    [
+        ("dead letter queue", "dead-jobs"),
+        ("run a job every day", "schedules"),
+        ("delete old jobs", "maintenance"),
+        ("rate limit per tenant", "rate-limits"),
+        pytest.param("exponential backoff", "retries", marks=pytest.mark.slow),
+        pytest.param("delay a job", "enqueue", marks=pytest.mark.slow),
+        pytest.param("graceful shutdown", "workers", marks=pytest.mark.slow),
+        pytest.param("pgbouncer", "connections", marks=pytest.mark.slow),
+        pytest.param("prevent duplicate jobs", "dedup", marks=pytest.mark.slow),
+        pytest.param("run jobs in order", "groups", marks=pytest.mark.slow),
+        pytest.param("job priority", "enqueue", marks=pytest.mark.slow),
+        pytest.param("database permissions", "access", marks=pytest.mark.slow),
+    ],
+)
+def test_search_for_a_need_finds_its_guide_first(page, query, guide):
+    assert search(page, query)[0].partition("#")[0] == f"docs/howto/{guide}"
+
+
+def test_no_code_block_of_an_entry_page_scrolls_sideways_on_a_laptop(page):
+    page.set_viewport_size({"width": 1280, "height": 800})
+    guides = ("start/sql", "start/python", "howto/install", "howto/fastapi", "howto/django")
+    for name in ("README", *(f"docs/{guide}" for guide in guides)):
+        page.goto(f"/{name}.html")
+        hidden = page.locator("pre").evaluate_all(
+            "all => all.map(b => b.scrollWidth - b.clientWidth)"
+        )
+        assert set(hidden) == {0}, name
+
+
 @pytest.mark.parametrize("query", ["job stuck", "ran twice", "vanished"])
 def test_search_for_a_symptom_finds_the_troubleshooting_page(page, query):
     assert search(page, query)[0].startswith("docs/howto/troubleshoot")

@@ -8,6 +8,8 @@
     [/./, 0.05],
   ];
   const pageTitleBonus = 20;
+  // Sphinx scores a page by its best word, so "job" in any heading would equal the whole query.
+  const headingBonus = 10;
   // A section whose heading matches comes before the page that contains it.
   const sectionBonus = 3;
 
@@ -18,10 +20,14 @@
       .map((word) => stemmer.stemWord(word));
   const wanted = stems(new URLSearchParams(location.search).get("q") ?? "");
 
+  const shareOfQuery = (text) =>
+    wanted.filter((word) => stems(text).includes(word)).length / (wanted.length || 1);
+
   Scorer.score = ([page, title, anchor, , score]) => {
-    const isSubject = wanted.every((word) => stems(title).includes(word));
+    const isSubject = shareOfQuery(title) === 1;
+    const bestHeading = Math.max(0, ...(guideHeadings[page] ?? []).map(shareOfQuery));
     const bonus = anchor ? sectionBonus : isSubject ? pageTitleBonus : 0;
     const [, weight] = weights.find(([pattern]) => pattern.test(page));
-    return weight * (score + bonus);
+    return weight * (score + bonus + headingBonus * bestHeading);
   };
 })();
