@@ -7,10 +7,12 @@ import inspect
 import re
 from types import FunctionType
 
+import griffe
 import pytest
 
 import pgq_sql
 from build_python_reference import FOLDER
+from pgq_sql._sql_interface._catalog import FUNCTIONS
 from public_names import MODULES, public
 
 TEXT = "".join((FOLDER / f"{name}.md").read_text() for name in ("client", "workers", "types"))
@@ -55,3 +57,26 @@ def test_every_name_has_a_docstring(module: str) -> None:
             if not member.startswith("_") and not inspect.getdoc(getattr(value, member))
         ]
     assert silent == [], "give each of these a docstring"
+
+
+@pytest.mark.parametrize("client", [pgq_sql.Client, pgq_sql.AsyncClient])
+@pytest.mark.parametrize(
+    "name", ["create_queue", "enqueue", "claim", "ack", "retry", "dead_letter", "sweep", "schedule"]
+)
+def test_the_core_calls_explain_every_argument(client, name):
+    method = getattr(client, name)
+    _text, arguments = griffe.Docstring(method.__doc__).parse("google", warnings=False)
+    explained = {one.name: " ".join(one.description.split()) for one in arguments.value}
+
+    assert ["self", *explained] == list(inspect.signature(method).parameters)
+    for argument, text in explained.items():
+        assert text.endswith(".")
+        assert f"\n* `{argument}`: {text}\n" in TEXT, "run make reference"
+
+
+def test_the_methods_link_to_their_sql_functions():
+    links = re.findall(r"SQL function: \[`(\w+)`\]\((.*)#\1\)", TEXT)
+
+    assert {name for name, _ in links} == set(FUNCTIONS) & set(dir(pgq_sql.Client))
+    for name, page in links:
+        assert f"# {name}\n" in (FOLDER / page).read_text()

@@ -26,7 +26,22 @@ class Consuming(BaseClient):
         visibility_timeout: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Job]:
-        """Lease up to `n` ready jobs and return them in run order. `worker` labels the claim."""
+        """Lease up to `n` ready jobs and return them in run order.
+
+        Settle each job with `ack`, `retry` or `dead_letter` before its `lease_until`. The call does
+        not wait for jobs. After an empty result, sleep only for the time that `claim_delay_ms`
+        returns.
+
+        Args:
+            queue: The name of the queue.
+            worker: A label of 1 to 200 bytes, such as the host name and process id.
+            n: The maximum number of jobs.
+            visibility_timeout: The duration of the lease. The default is each job's own. No lease
+                lasts beyond the `max_run_time` of the job or its queue.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
+        """
         rows = await self._rows(
             conn, "claim", queue=queue, worker=worker, n=n, visibility_timeout=visibility_timeout
         )
@@ -117,7 +132,22 @@ class Consuming(BaseClient):
     async def ack(
         self, job_id: int, token: int, result: object = None, *, conn: AsyncJoinable | None = None
     ) -> Acked:
-        """Complete a job. A JSON `result` other than None is stored if the queue keeps history."""
+        """Complete a job.
+
+        Returns `acked`, or `lost` if the lease has expired or the job was claimed again, or `gone`
+        if the job is no longer live. A stale lease raises no error, so check the outcome.
+
+        A worker acks a job when its handler returns, so a handler does not call this method.
+
+        Args:
+            job_id: The job, as `claim` returned it.
+            token: The token of the lease, as `claim` returned it.
+            result: Any JSON value of up to the queue's `max_payload` bytes. Unless it is None, it
+                is stored if the job is kept in history or has a parent.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
+        """
         outcome: Acked = await self._value(conn, "ack", job_id=job_id, token=token, result=result)
         return outcome
 
@@ -159,7 +189,18 @@ class Consuming(BaseClient):
     ) -> Retried:
         """Record a failed attempt and run the job again after `delay` or its backoff.
 
-        A job that has no attempts left is dead-lettered.
+        Returns `retried`, or `lost` or `gone` as in `ack`. A job that has no attempts left is
+        dead-lettered, and the outcome is `dead`.
+
+        Args:
+            job_id: The job, as `claim` returned it.
+            token: The token of the lease, as `claim` returned it.
+            error: The error text, of which the first 8192 characters are stored. None keeps the
+                job's last error.
+            delay: How long from now the next attempt is due. The default is the job's backoff.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
         """
         outcome: Retried = await self._value(
             conn, "retry", job_id=job_id, token=token, error=error, delay=delay
@@ -189,7 +230,20 @@ class Consuming(BaseClient):
         *,
         conn: AsyncJoinable | None = None,
     ) -> Dead:
-        """Fail a job permanently, even if it has attempts left."""
+        """Fail a job permanently, even if it has attempts left.
+
+        The job moves to the view `dead_jobs`, or to its queue's dead-letter queue. Returns `dead`,
+        or `lost` or `gone` as in `ack`.
+
+        Args:
+            job_id: The job, as `claim` returned it.
+            token: The token of the lease, as `claim` returned it.
+            error: The error text, of which the first 8192 characters are stored. The default is
+                `failed`.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
+        """
         outcome: Dead = await self._value(
             conn, "dead_letter", job_id=job_id, token=token, error=error
         )

@@ -65,18 +65,57 @@ class Controlling(BaseClient):
     ) -> bool:
         """Create a queue. Return False, and change nothing, if it already exists.
 
-        `retry_for` keeps retrying a failing job for at least that long, by choosing the attempts
-        and delays that are not given. An expired lease is retried at once, so also set
-        `max_crashes` (at least 4): a job is dead when that many of its leases expire in a row.
+        Args:
+            queue: The name, 1 to 100 ASCII letters, digits or the characters `_-.:/`. It must not
+                start with `pgq.`.
+            max_attempts: The maximum number of attempts of a job, including the first. The default
+                is 5.
+            retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
+                retry settings that the call does not give. An expired lease is retried at once, so
+                also set `max_crashes`.
+            max_crashes: A job is dead when this many of its leases expire in a row, even if it has
+                attempts left. At least 4. The default is no limit.
+            visibility_timeout: The duration of a lease. The default is 30 seconds.
+            retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential` (the default).
+            retry_factor: The growth factor of exponential backoff, 1 to 1000. The default is 2.
+            retry_delay: The delay before the first retry. The default is 0.5 seconds.
+            retry_max_delay: The longest retry delay, before jitter. The default is 5 minutes or the
+                job's `retry_delay`, whichever is longer.
+            retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10. The
+                default is `(0.8, 1.2)`.
+            expires_in: How long after its run time an unfinished job expires. The default is never.
+            keep_done: How long done and cancelled jobs are kept. The default keeps none.
+                `timedelta.max` means forever, and requires PostgreSQL 17 or later.
+            max_run_time: The longest duration of an attempt, regardless of heartbeats. The default
+                is no limit.
+            keep_dead: How long dead jobs are kept. The default is 14 days. `timedelta.max` means
+                forever.
+            dead_letter_queue: An existing queue that receives the dead jobs. By default, they go to
+                the view `dead_jobs`.
+            policy: The limit on jobs per dedup key: `standard` (one live job, the default),
+                `short` (one job not yet claimed), `singleton` (one running job), `stately` (one of
+                each) or `exclusive` (one live job). Except under `standard`, jobs without a key
+                share one key.
+            max_running: The maximum number of running jobs, 1 to 10000. The default is no limit.
+            rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to
+                10000. The default is no limit.
+            rate_interval: The window of `rate_limit`. The default is 1 second.
+            group_limit: The maximum number of running jobs per group, 1 to 10000 or `UNLIMITED`.
+                The default is 1.
+            group_rate_limit: The maximum number of attempts of one group that start in any
+                `group_rate_interval`. The default is no limit.
+            group_rate_interval: The window of `group_rate_limit`. The default is 1 second.
+            group_order: With `fifo` (the default), claims prefer the oldest job. With
+                `round_robin`, they visit the groups of a priority in turn.
+            dead_group: What a dead job does to its group: `skip` (the default) runs the next job,
+                and `block` stops the group. `block` is not allowed with a `dead_letter_queue`.
+            notify: Whether idle consumers are notified of new jobs. The default is True.
+            max_payload: The maximum size of a payload as JSON text, in bytes. The default is 1 MiB.
+            max_backlog: The number of ready jobs above which `doctor` reports the queue.
+            options: Further keys for the `options` of the SQL function.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
 
-        Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely. For
-        `keep_done`, this requires PostgreSQL 17 or later.
-
-        `doctor` warns if the queue has more ready jobs than `max_backlog`.
-
-        With `group_order="round_robin"`, claims visit the groups in turn.
-        `group_rate_limit` is the number of attempts that each group may start in any
-        `group_rate_interval` (default 1 second).
         """
         changed: bool = await self._value(
             conn, "create_queue", **sql_arguments("create_queue", locals())

@@ -59,36 +59,64 @@ class Producing(BaseClient):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> Enqueued:
-        """Add a job to a queue. The payload is any JSON value. `delay` overrides `run_at`.
+        """Add a job to a queue.
 
-        Jobs with the same queue and `group_key` run in the order in which they were enqueued.
+        Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. The job uses its
+        queue's value for each queue setting that the call omits.
 
-        `parent_id` makes the job a child of another job, which runs again after all its children
-        have finished. `depends_on` delays the job until the listed jobs are done. `on_dead` selects
-        what happens if one of them fails.
+        Args:
+            queue: The name of the queue.
+            payload: Any JSON value of up to the queue's `max_payload` bytes. The default is `{}`.
+            priority: From -32768 to 32767. Higher runs first. The default is 0.
+            delay: How long from now the job is due. It takes precedence over `run_at`.
+            run_at: When the job is due, with a time zone. None or a past time means now.
+            max_attempts: The maximum number of attempts of a job, including the first.
+            retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
+                retry settings that the call does not give, instead of the queue's.
+            visibility_timeout: The duration of a lease.
+            expires_in: How long after its run time an unfinished job expires.
+            retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+            retry_factor: The growth factor of exponential backoff, 1 to 1000.
+            retry_delay: The delay before the first retry.
+            retry_max_delay: The longest retry delay, before jitter.
+            retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10.
+            group_key: 1 to 1000 bytes. The queue's jobs with the same key run `group_limit` at a
+                time, in the order of their run times, so a later job can overtake a delayed one. A
+                queue with a policy rejects it.
+            dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The other dedup
+                arguments require it.
+            dedup_mode: What happens if a live job holds the key. `ignore` (the default) keeps that
+                job, and `replace` overwrites it unless it is running. `debounce` replaces it and
+                runs it `dedup_for` after the last call, and rejects `delay` and `run_at`.
+            dedup_for: How long the key is held, even after the job has ended. The default is the
+                life of the job. `debounce` requires it.
+            dedup_max_wait: With `debounce`, the longest wait after the first call. The default is
+                no limit.
+            parent_id: A live job that becomes this job's parent, and runs after its children have
+                ended. In a running parent, prefer `wait_for_children`.
+            depends_on: The ids of up to 1000 live jobs that must finish first.
+            on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`,
+                `cancel` or `hold`. The default is `run` for children and `cancel` for dependencies.
+            headers: A JSON object of up to `max_payload` bytes, which claims return with the job.
+            keep_done: How long a done or cancelled job is kept, with the result that `wait`
+                returns.
+            keep_dead: How long a dead job is kept. `timedelta.max` means forever.
+            max_run_time: The longest duration of an attempt, regardless of heartbeats.
+            external_id: Names the job within its queue while the job is stored. A call that repeats
+                it returns `existing`, but can take the id of a job that `on_dead` has cancelled.
+            suspended: If True, the job is not claimed until it is resumed.
+            attempt: The number of attempts that the job has already used.
+            last_error: The initial error text.
+            child_results: Children that have already ended. Each has the key `outcome` (`acked`,
+                `dead` or `cancelled`), and optionally `result` and `error`.
+            dedup_aligned: If True, the key is held until the next multiple of `dedup_for`, counted
+                from the Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+            dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than
+                `dedup_for`.
+            options: Further keys for the `options` of the SQL function, such as `on_failure`.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
 
-        If a live job in the queue has the same `dedup_key`, `dedup_mode` 'ignore' keeps the
-        existing job, and 'replace' replaces it unless it is running. `dedup_for` reserves the key
-        for that duration, even after the job finishes. 'debounce' runs the latest job once no
-        duplicate has arrived for `dedup_for`, but no later than `dedup_max_wait` after the first.
-
-        `retry_for` keeps retrying the job for at least that long, by choosing the attempts and
-        delays that are not given.
-
-        `max_run_time` limits each attempt, regardless of heartbeats.
-
-        `external_id` names the job within its queue while the job is stored, and a call that
-        repeats it returns that job. It can take the id of a job that `on_dead` has cancelled.
-
-        `suspended`, `attempt`, `last_error` and `child_results` set the initial state.
-        `dedup_aligned` reserves the key until the next multiple of `dedup_for`, counted from the
-        Unix epoch plus `dedup_offset`.
-
-        `keep_done` overrides how long the queue keeps the finished job and its result, which `wait`
-        returns.
-
-        `keep_dead` overrides how long the queue keeps the job if it dies. `timedelta.max` means
-        forever.
         """
         rows = await self._rows(conn, "enqueue", **sql_arguments("enqueue", locals()))
         return Enqueued(*rows[0])

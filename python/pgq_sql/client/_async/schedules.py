@@ -66,11 +66,50 @@ class Scheduling(BaseClient):
     ) -> bool:
         """Create or replace a schedule. Return False if an identical one already exists.
 
-        The schedule enqueues a job at each tick of `cron` (in `timezone`) or of the interval
-        `every`. The tick is added to the job's headers.
+        The schedule enqueues a job at each tick of either `cron` or `every`. When it is replaced,
+        omitted arguments return to their defaults, and a pause is kept. The arguments from
+        `priority` to `options` apply to each job, as in `enqueue`.
 
-        Instead of a queue and a payload, pass `task.prepare(...)`. The jobs then have the options
-        of the task, except those that are given here.
+        Args:
+            name: The name of the schedule, 1 to 200 bytes.
+            queue: The queue that receives the jobs. Instead of a queue and a payload, you can pass
+                `task.prepare(...)`. The jobs then have the options of the task, except those that
+                are given here.
+            cron: Five fields (minute, hour, day of month, month, day of week) or a macro such as
+                `@daily`.
+            every: An interval of at least 1 second, counted from 1970-01-01 UTC.
+            payload: The payload of each job, any JSON value. The default is `{}`.
+            timezone: The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.
+            misfire: Which missed ticks run: the latest (`one`, the default), each (`all`) or none
+                (`skip`).
+            misfire_window: A tick that is overdue by more than this is dropped. The default is 2
+                minutes with `misfire="skip"`, and otherwise no limit.
+            overlap: `allow` (the default), or `skip` to omit a tick while the previous job is
+                unfinished.
+            priority: From -32768 to 32767. Higher runs first. The default is 0.
+            max_attempts: The maximum number of attempts of a job, including the first.
+            retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
+                retry settings that the call does not give, instead of the queue's.
+            visibility_timeout: The duration of a lease.
+            expires_in: How long after its run time an unfinished job expires.
+            retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+            retry_factor: The growth factor of exponential backoff, 1 to 1000.
+            retry_delay: The delay before the first retry.
+            retry_max_delay: The longest retry delay, before jitter.
+            retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10.
+            group_key: The group of each job, 1 to 1000 bytes.
+            dedup_key: The dedup key of each job, 1 to 1000 bytes.
+            headers: A JSON object. Each job also gets the headers `schedule` (the name) and `tick`
+                (the time).
+            keep_done: How long a done or cancelled job is kept, with the result that `wait`
+                returns.
+            keep_dead: How long a dead job is kept. `timedelta.max` means forever.
+            max_run_time: The longest duration of an attempt, regardless of heartbeats.
+            options: Further options of `enqueue`, except `external_id`, `dedup_aligned` and
+                `dedup_offset`.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
         """
         given = dict(locals())
         if isinstance(queue, Call):

@@ -189,7 +189,18 @@ class Inspecting(BaseClient):
         return [Finding(*row) for row in self._rows(conn, "doctor")]
 
     def sweep(self, n: int | None = None, *, conn: Joinable | None = None) -> list[Swept]:
-        """Process expired leases, expired jobs and old dead jobs, at most `n` at a time."""
+        """Run maintenance on every queue, and return a count for each of its tasks.
+
+        A sweep recovers expired leases, dead-letters expired jobs, fires schedules, and removes old
+        dead jobs and history. If the last row has the task `unfinished`, call it again.
+
+        Args:
+            n: The limit on the rows of each task. The default is 1000. Below 1000, it applies to
+                the whole call. From 1000, each queue adds `n` rows, up to about 100,000 in total.
+            conn: Your connection or session, in whose transaction the call runs. Without it, the
+                call commits at once.
+
+        """
         return [Swept(*row) for row in self._rows(conn, "sweep", n=n)]
 
     def sweep_queue(
