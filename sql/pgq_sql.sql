@@ -8510,7 +8510,7 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'Hash longer keys.';
+        hint = case dedup_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
   end if;
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;
@@ -8613,7 +8613,7 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'Hash longer keys.';
+        hint = case group_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
   end if;
 end
 $$;
@@ -9023,7 +9023,13 @@ begin
       using errcode = 'JQ005',
         column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
-        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
+        hint = coalesce(_setting_hint(key), (
+          select format(
+            'Check its spelling and the version of the schema.'
+              ' Options of jobs: %s. Options of queues: %s.',
+            string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
+            string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
+          from _option_keys() o));
   end if;
 end
 $$;
@@ -19502,7 +19508,9 @@ begin
   end if;
 
   if payloads is null then
-    raise exception 'payloads must not be null' using errcode = '22023';
+    raise exception 'payloads must not be null'
+      using errcode = '22023',
+        hint = 'array_agg returns null for no rows. array(select ...) returns an empty array.';
   end if;
   if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
     or array_ndims(payloads) <> 1

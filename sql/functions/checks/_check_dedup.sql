@@ -22,7 +22,7 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'Hash longer keys.';
+        hint = case dedup_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
   end if;
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;

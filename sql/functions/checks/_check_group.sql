@@ -14,7 +14,7 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'Hash longer keys.';
+        hint = case group_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
   end if;
 end
 $$;

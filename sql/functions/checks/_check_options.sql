@@ -25,7 +25,13 @@ begin
       using errcode = 'JQ005',
         column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
-        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
+        hint = coalesce(_setting_hint(key), (
+          select format(
+            'Check its spelling and the version of the schema.'
+              ' Options of jobs: %s. Options of queues: %s.',
+            string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
+            string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
+          from _option_keys() o));
   end if;
 end
 $$;

@@ -58,7 +58,9 @@ begin
   end if;
 
   if payloads is null then
-    raise exception 'payloads must not be null' using errcode = '22023';
+    raise exception 'payloads must not be null'
+      using errcode = '22023',
+        hint = 'array_agg returns null for no rows. array(select ...) returns an empty array.';
   end if;
   if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
     or array_ndims(payloads) <> 1

@@ -1,4 +1,4 @@
-"""The error for a setting in the wrong place says where the setting belongs."""
+"""The error for a setting in the wrong place or with a wrong value suggests a remedy."""
 
 import psycopg
 import pytest
@@ -56,3 +56,22 @@ def test_the_client_does_not_advise_an_upgrade(client):
     with pytest.raises(UnknownOption) as caught:
         client.enqueue("q", options={"group_order": "fifo"})
     assert caught.value.hint == QUEUE_OPTION
+
+
+def test_a_misspelled_option_gets_the_valid_ones(client):
+    with pytest.raises(UnknownOption, match=r"jobs: .*external_id.* queues: .*max_crashes"):
+        client.enqueue("q", options={"externalid": "x"})
+
+
+@pytest.mark.parametrize("name", ["dedup_key", "group_key"])
+def test_the_hint_for_a_key_depends_on_its_length(client, conn, name):
+    for key, hint in ("", "pass null"), ("x" * 1001, "Hash longer keys"):
+        with pytest.raises(psycopg.errors.InvalidParameterValue, match=hint):
+            conn.execute(f"select pgq_sql.enqueue('q', {name} => %s)", [key])
+
+
+def test_a_batch_from_no_rows(client, conn):
+    call, rows = "select pgq_sql.enqueue_many('q', {})", "from jsonb_array_elements('[]')"
+    with pytest.raises(psycopg.errors.InvalidParameterValue, match=r"array\(select"):
+        conn.execute(call.format(f"(select array_agg(value) {rows})"))
+    assert conn.execute(call.format(f"array(select value {rows})")).fetchall() == []

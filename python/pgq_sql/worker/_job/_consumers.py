@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 from ..._text._flags import warn_of_non_booleans
 from ...errors import InvalidArgument
 from ...models import Job
+from .._runtime._numbers import require_at_least, require_number
 
 MAX_WEIGHT = 1_000_000
 
@@ -38,12 +39,13 @@ class ConsumerOptions:
     """Exception types that dead-letter the job instead of retrying it."""
 
     def __post_init__(self) -> None:
+        require_number("weight", self.weight)
         if not (0 < self.weight <= MAX_WEIGHT):
             raise InvalidArgument(
                 f"weight must be greater than 0 and at most {MAX_WEIGHT:,}, not {self.weight}"
             )
-        if self.limit is not None and self.limit < 1:
-            raise InvalidArgument(f"limit must be at least 1, not {self.limit}")
+        if self.limit is not None:
+            require_at_least("limit", self.limit, 1)
         if self.timeout is not None:
             if not isinstance(self.timeout, timedelta):
                 raise TypeError(f"timeout must be timedelta, not {type(self.timeout).__name__}")
@@ -104,8 +106,7 @@ class BatchConsumer(ConsumerOptions, Generic[H]):
 
     def __post_init__(self) -> None:
         ConsumerOptions.__post_init__(self)
-        if self.size < 1:
-            raise InvalidArgument(f"size must be at least 1, not {self.size}")
+        require_at_least("size", self.size, 1)
         warn_of_non_booleans(by_group=self.by_group)
 
 

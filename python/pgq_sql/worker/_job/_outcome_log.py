@@ -95,6 +95,13 @@ def _log_rejection(settlement: Settlement, response: str | None, reason: str) ->
     if reason and settlement.logged is None:
         # The database has not stored the failure, such as a timeout, and no other record has it.
         log_job(logging.WARNING, job, "%s returned %s after %s", verb, response, reason)
+    elif (verb, response) == ("ack", "gone"):
+        log_job(
+            logging.WARNING,
+            job,
+            "ack returned gone: another call has already ended the job,"
+            " such as a cancel, another worker's ack or client.ack in the handler",
+        )
     else:
         log_job(logging.WARNING, job, "%s returned %s", verb, response)
 

@@ -20,6 +20,8 @@ class Retry(Exception):
 
     def __init__(self, delay: timedelta | None = None, reason: str = "retry") -> None:
         super().__init__(reason)
+        if isinstance(delay, str):  # the first argument of DeadLetter is the reason
+            raise TypeError("delay must be timedelta, not str; for a text, write Retry(reason=...)")
         self.delay = None if delay is None else checked_delay(delay)
 
 
