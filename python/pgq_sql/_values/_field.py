@@ -16,7 +16,7 @@ from ..errors import InvalidArgument, InvalidJson
 
 try:
     from pydantic import BaseModel, ConfigDict, PydanticUserError, TypeAdapter, ValidationError
-    from pydantic_core import to_json
+    from pydantic_core import PydanticSerializationError, to_json, to_jsonable_python
 except ModuleNotFoundError as error:
     raise ModuleNotFoundError(
         "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[standard]'", name=error.name
@@ -91,6 +91,10 @@ class Field:
             path, is_dict, model = found.partition(": dict would arrive as ")
             if is_dict:
                 raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
+            if isinstance(first, PydanticSerializationError):  # its message has no path
+                with suppress(RecursionError):  # the value may contain itself
+                    if problem := _unconvertible(value, self.label):
+                        raise InvalidArgument(problem) from first.__cause__
             raise self._naming_alias(self._rejection(first), value) from first.__cause__
         finally:
             del first  # its traceback refers to this frame
@@ -248,6 +252,23 @@ class Field:
         return InvalidArgument(
             f"{self.label}: cannot be converted to JSON and back ({type(error).__name__})"
         )
+
+
+def _unconvertible(value: object, path: str) -> str | None:
+    """Describe the first part of a value that pydantic cannot convert, if there is one."""
+    with suppress(Exception):  # the application's serializers may raise anything
+        to_jsonable_python(value, bytes_mode="base64")
+        return None
+    parts = []
+    if isinstance(value, dict | BaseModel):
+        members = value if isinstance(value, dict) else vars(value)
+        parts = [(one, f"{path}.{key}") for key, one in members.items()]
+    elif isinstance(value, list | tuple):
+        parts = [(one, f"{path}[{index}]") for index, one in enumerate(value)]
+    for part, place in parts:
+        if problem := _unconvertible(part, place):
+            return problem
+    return f"{path}: {type(value).__name__} cannot be converted to JSON"
 
 
 def _loses_digits(value: object, valid: object) -> bool:

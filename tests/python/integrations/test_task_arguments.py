@@ -450,3 +450,8 @@ def test_a_one_way_alias_is_named_with_a_remedy_that_works(kind):
         prepare()
     assert f"validation_alias=AliasChoices{keys}" in str(caught.value)
     assert prepare(validation_alias=AliasChoices(*keys)).payload == {"value": [{keys[1]: 7}]}
+
+
+def test_a_value_of_an_unknown_type_is_named_with_its_path():
+    with pytest.raises(InvalidArgument, match=r"value\.a\[1\]\.b: object cannot be converted"):
+        echo(Tasks(Client()), dict).prepare({"a": [1, {"b": object()}]})
