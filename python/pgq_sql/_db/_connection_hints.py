@@ -74,10 +74,12 @@ def conninfo_advice(conninfo: object) -> str:
     """Return the end of the message for a rejected `conninfo`, or an empty string."""
     if derives_from(type(conninfo), *_ENGINES, "sqlalchemy.URL"):
         # SQLAlchemy renders a space as itself or as +, and libpq reads neither as a space.
+        # Of a repeated option, libpq reads only the last value.
         return (
             ". Pass engine.url.render_as_string(hide_password=False). If the password or an option"
             " contains a space, pass psycopg.conninfo.make_conninfo(**engine.url.query,"
             ' **engine.url.translate_connect_args(username="user", database="dbname")).'
+            " First rewrite any ?host=a:5432&host=b:5433 as ?host=a,b&port=5432,5433."
         )
     if is_connection(conninfo):
         return ". Pass a connection or session to each call, as in enqueue(..., conn=connection)."

@@ -19,8 +19,25 @@ _URL = re.compile(
     r"postgres(?:ql)?(?:\+\w+)?://(?:[^@/]*@)?(?P<address>[^?]*)\??(?P<query>(?s:.*))"
 )
 _SETTING = re.compile(r"\s*([^=\s]+)\s*=\s*+(?:'(?:\\.|[^\\'])*'|(?!')(?:\\.|\S)*)", re.DOTALL)
-_PASSWORD = re.compile(r"://[^/:]*:.*@|(?<![\w.])(?:ssl)?password\s*=", re.IGNORECASE | re.DOTALL)
+_PASSWORD = re.compile(
+    r"://[^/:]*:.*@|(?<![\w.])(?:(?:ssl)?password|pwd)\s*=", re.IGNORECASE | re.DOTALL
+)
 _SECRET_NAME = re.compile(r"pass|pwd|secret|_key", re.IGNORECASE)
+
+_OF_OTHER_DRIVERS = {
+    "database": "dbname",
+    "db": "dbname",
+    "username": "user",
+    "uid": "user",
+    "pwd": "password",
+    "pass": "password",
+    "server": "host",
+    "hostname": "host",
+}
+"""The names that libpq has for the options of other drivers."""
+
+MALFORMED = (psycopg.ProgrammingError, UnicodeDecodeError)
+"""The errors for a malformed string. The second is for a URL with an escape such as %ab."""
 
 _ENCODE = "In a URL's values, write % as %25, @ as %40, / as %2F, & as %26, = as %3D, space as %20"
 _QUOTE = (
@@ -83,7 +100,8 @@ def _misplaced_password(given: Mapping[str, str]) -> str | None:
     # A socket's directory may contain @, and the name of an abstract socket begins with it.
     if "@" in host[1:] and not host.startswith("/"):
         mistake = f"the host contains @. {_ENCODE}"
-    elif "@" in given.get("dbname", ""):
+    # After a / in a URL's password, libpq takes the real address for a part of the database name.
+    elif re.search(r"@.*[/:.]", given.get("dbname", ""), re.DOTALL):
         mistake = f"the database name contains @. {_ENCODE}"
     elif names := [n for n, v in given.items() if has_password(v) and not _SECRET_NAME.search(n)]:
         mistake = (
@@ -107,6 +125,8 @@ def _syntax_mistake(text: str) -> str:
         return "the URL begins with white space. Remove it"
     if re.match(r"[^=]*:/", text):
         return "the URL must begin with postgresql:// or postgres://"
+    if re.match(r"[\w\s]+=[^\s;']*;[\w\s]+=", text):
+        return "separate the settings with spaces instead of semicolons, as in host=db dbname=app"
     position = 0
     while setting := _SETTING.match(text, position):
         if setting[1] not in _keywords():
@@ -138,8 +158,7 @@ def _url_mistake(url: re.Match[str]) -> str:
 
 
 def _unknown_option(name: str, preceding: str, escaping: str) -> str:
-    similar = get_close_matches(name.lower(), _keywords(), n=1, cutoff=0.8)
-    remedy = f"Write {similar[0]} instead" if similar else "Remove it"
+    remedy = _remedy(name.lower())
     # What follows a password can be the rest of it.
     if _SECRET_NAME.search(preceding):
         return (
@@ -147,6 +166,16 @@ def _unknown_option(name: str, preceding: str, escaping: str) -> str:
         )
     shown = f' "{name}"' if re.fullmatch(r"[\w-]+", name) else ""
     return f"invalid connection option{shown}. {remedy}"
+
+
+def _remedy(option: str) -> str:
+    """Removing an option could select another database, or turn off the check of a certificate."""
+    names = {name: name for name in _keywords()} | _OF_OTHER_DRIVERS
+    if similar := get_close_matches(option, names, n=1, cutoff=0.8):
+        return f"Write {names[similar[0]]} instead"
+    if "ssl" in option or "tls" in option:
+        return "Replace it with sslmode, such as sslmode=verify-full"
+    return "Remove it"
 
 
 def _keywords() -> list[str]:

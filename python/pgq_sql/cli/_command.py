@@ -12,6 +12,7 @@ from typing import Annotated, Any, get_args
 import typer
 from psycopg.errors import QueryCanceled
 
+from .._db._dsn_errors import has_password
 from .._schema._install import SCHEMA
 from ..client import Client
 from ._connection import open_client, warn_of_missing_shards
@@ -21,7 +22,7 @@ from ._output.messages import FAILED, fail, format_error
 from ._output.tables import Table
 from ._output.values import print_json
 from ._queue_names import completions, suggesting_queue
-from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
+from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION, STRAY_DSN
 
 _Argument = type(typer.Argument())
 
@@ -148,6 +149,9 @@ def command(
         @wraps(function)
         def run(context: typer.Context, **values: Any) -> None:
             values.pop(QUEUE_OPTION, None)  # `Command` has moved its value to the argument
+            if any(has_password(str(values.get(name))) for name in _NAMES_OF_QUEUES):
+                # No queue can have this name, and the error for a missing queue would quote it.
+                fail(STRAY_DSN, FAILED)
             common = {name: values.pop(name, one[1]) for name, one in COMMON_OPTIONS.items()}
             for name, value in _connection_options(context).items():
                 if name not in context.params:

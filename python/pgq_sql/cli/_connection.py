@@ -9,6 +9,7 @@ import psycopg
 from psycopg import sql
 
 from .._db._conninfo import with_defaults
+from .._db._dsn_errors import MALFORMED
 from .._schema import _install
 from ..client import Client
 from ..client._internal import database_of
@@ -46,7 +47,7 @@ def check_dsn(dsn: str, hint: str = "") -> None:
     """Raise `Unreachable` if the connection string is malformed."""
     try:
         with_defaults(dsn)
-    except psycopg.ProgrammingError as error:
+    except MALFORMED as error:
         raise _install.Unreachable(
             f"not a connection string: {_install.with_hint(error)}", hint=hint or _dsn_hint(dsn)
         ) from error

@@ -18,7 +18,7 @@ QUEUE_OPTION = "queue_option"
 UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
 """The base class of all usage errors, which typer does not export."""
 
-_STRAY_DSN = "unexpected connection string. Pass it in quotes after --dsn, or set PGQ_DSN"
+STRAY_DSN = "unexpected connection string. Pass it in quotes after --dsn, or set PGQ_DSN"
 
 
 def _without_flag_types(parameters: list[Any]) -> list[Any]:
@@ -75,7 +75,7 @@ class Group(TyperGroup):
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Find a subcommand. Typer's error for an unknown one would quote a password."""
         if has_password(args[0]) and not ctx.resilient_parsing:
-            raise typer.BadParameter(_STRAY_DSN, ctx)
+            raise typer.BadParameter(STRAY_DSN, ctx)
         return super().resolve_command(ctx, args)
 
     def get_params(self, ctx: Any) -> list[Any]:
@@ -102,7 +102,7 @@ class Command(TyperCommand):
         except UsageError as error:
             if not words or not any(map(has_password, self._rejected(words, error))):
                 raise
-        raise typer.BadParameter(_STRAY_DSN, ctx)
+        raise typer.BadParameter(STRAY_DSN, ctx)
 
     def _rejected(self, words: _Words, error: Exception) -> list[str]:
         """Return the arguments that a usage error can be about."""

@@ -94,9 +94,16 @@ def test_no_exception_shows_the_password(no_hosts, caplog, use):
         (URL.format("a@b"), "the host contains @"),
         (URL.format("1/b"), "the database name contains @"),
         (f"{URL}?sslmod=require", '"sslmod". Write sslmode'),
+        ("database=shop password=a", "Write dbname"),
+        ("password=a username=app", "write user"),
+        ("Host=db.invalid;Password=a", "semicolons"),
+        ("host=db.invalid;pwd=a", "the value of host"),
+        (f"{URL}?sslaccept=strict", "sslmode=verify-full"),
         ("password=a b", "single quotes"),
         ("host= password=a", "the value of host"),
         (URL.format("a%40b"), "unknown host"),
+        ("postgresql://name%40server:a@db.invalid/shop", "unknown host"),
+        ("host=db.invalid user=name@server password=a dbname=shop@eu", "unknown host"),
     ],
 )
 def test_the_error_names_the_mistake(no_hosts, dsn, mistake):
@@ -112,7 +119,13 @@ def test_the_error_names_the_mistake(no_hosts, dsn, mistake):
         ("doctor --dsn {}", 3),
         ("stats --dsn {0} --dsn {0}2", 3),
         ("outbox q --dsn host=db.invalid --target-dsn '{}'", 3),
+        (f"stats --dsn {URL.format(f'%ab{MARK}')}", 3),
+        (f"migrate --dsn {URL.format(f'%ab{MARK}')}", 3),
+        ("stats {} --dsn host=db.invalid", 1),
+        ("jobs {} --dsn host=db.invalid", 1),
+        ("cancel {} --dsn host=db.invalid", 1),
         ("{} stats", 2),
+        ("worker {} --dsn host=db.invalid", 2),
         ("version {}", 2),
         ("job {}", 2),
         ("migrate --dns={}", 2),
@@ -169,6 +182,14 @@ def test_the_hint_for_an_engine_preserves_its_settings(value):
     dsn = eval(with_space if " " in value else usual, {"engine": engine, "psycopg": psycopg})
     given = conninfo_to_dict(dsn.replace("+psycopg", ""))
     assert given == {"user": "app", "password": value, "options": value}
+
+
+def test_the_hint_for_an_engine_keeps_all_hosts():
+    with pytest.raises(TypeError) as raised:
+        Client(sqlalchemy.make_url("postgresql://"))
+    query = re.search(r" as (\?\S+)\.$", str(raised.value))[1]
+    dsn = sqlalchemy.make_url(f"postgresql:///{query}").render_as_string(hide_password=False)
+    assert conninfo_to_dict(dsn) == {"host": "a,b", "port": "5432,5433"}
 
 
 def test_an_unusual_database_name_still_connects(database, admin):

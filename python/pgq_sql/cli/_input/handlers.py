@@ -10,12 +10,14 @@ from typing import Any, NoReturn
 import typer
 
 from ..._addon_support._task_registry import TaskRegistry
+from ..._db._dsn_errors import has_password
 from ...client import AsyncClient, Client
 from ...worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
 from ...worker._internal import import_application
 from ...worker._job._consumers import is_coroutine_function
 from .._output.messages import FAILED, fail
 from .._output.values import single_line
+from .._syntax import STRAY_DSN
 
 HANDLERS, SCHEDULES, CLIENT = "MODULE:HANDLERS", "MODULE:SCHEDULES", "MODULE:CLIENT"
 
@@ -58,6 +60,8 @@ def load_schedules(reference: str) -> list[Schedule]:
 
 def _import_object(reference: str, metavar: str) -> Any:
     """Import `module:name`, searching the current directory too."""
+    if has_password(reference):  # the errors below quote the reference
+        raise typer.BadParameter(STRAY_DSN)
     module_name, _, path = reference.partition(":")
     if not module_name or not path:
         example = f"app.jobs:{metavar.partition(':')[2]}"
