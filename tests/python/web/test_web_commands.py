@@ -66,9 +66,16 @@ def test_starts_with_a_password_during_an_outage():
 @pytest.mark.slow
 def test_demo_has_traffic_and_drops_its_queues(conn, database):
     done = "select count(distinct queue) from pgq_sql.done_jobs"
+    named = "select count(distinct queue), bool_and(headers ? 'task') from pgq_sql.all_jobs"
+    errors = "select e.error from pgq_sql.all_jobs j, pgq_sql.get_job_errors(j.job_id) e"
     with running(*PGQ, "demo", "--web", "--port=0", stop=signal.SIGTERM, PGQ_DSN=database) as url:
         wait_until(lambda: conn.execute(done).fetchone() == (3,), 60)
         assert "demo-webhooks" in get(url).text
+        assert conn.execute(named).fetchone() == (4, True)
+        wait_until(lambda: conn.execute(errors).fetchone(), 60)
+        (error,) = conn.execute(errors).fetchone()
+        assert "Traceback" in error
+        assert error.count('  File "') == 1  # the handler, without the worker's frames
     for view in ("queues", "schedules", "jobs"):
         assert conn.execute(f"select * from pgq_sql.{view}").fetchall() == []
 

@@ -28,6 +28,8 @@ MAX_NOTES = 10
 GROUP_WIDTH = 15
 
 PACKAGE = __name__.partition(".")[0]
+DEMO_HANDLERS = f"{PACKAGE}.cli._commands.demo._traffic"
+"""This module simulates an application, so tracebacks include its frames."""
 INSTALLED = re.compile(r"[/\\](site|dist)-packages[/\\]")
 MARKERS = re.compile(r"^ +[~^]+\n", re.MULTILINE)
 STANDARD = (sysconfig.get_path("stdlib"), "<frozen ")
@@ -118,7 +120,7 @@ class _Stack(StackSummary):
     """The frames of one exception. Each element lists the consecutive entries for one line."""
 
     def __init__(self, error: BaseException, package: str | None) -> None:
-        entries = (one for one in _entries(from_handler(error)) if _package_of(one) != PACKAGE)
+        entries = (one for one in _entries(from_handler(error)) if not _is_internal(one))
         # The positions of the frames that are shown.
         self._application: list[int] = []
         self._library: list[int] = []
@@ -178,7 +180,7 @@ def from_handler(error: BaseException) -> TracebackType | None:
     """Return the exception's traceback without the frames through which the worker called."""
     start: TracebackType | None = _builtin(error, "__traceback__")
     for entry in _entries(start):
-        if _package_of(entry) == PACKAGE:
+        if _is_internal(entry):
             start = entry.tb_next
         elif _package_of(entry) not in sys.stdlib_module_names or not is_library(_file_of(entry)):
             break
@@ -232,8 +234,16 @@ def _builtin(error: BaseException, name: str) -> Any:
     return vars(BaseException)[name].__get__(error)
 
 
+def _is_internal(entry: TracebackType) -> bool:
+    return _package_of(entry) == PACKAGE and _module_of(entry) != DEMO_HANDLERS
+
+
 def _package_of(entry: TracebackType) -> str:
-    return str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
+    return _module_of(entry).partition(".")[0]
+
+
+def _module_of(entry: TracebackType) -> str:
+    return str(entry.tb_frame.f_globals.get("__name__"))
 
 
 def _file_of(entry: TracebackType) -> str:

@@ -17,6 +17,7 @@ import psycopg
 
 from ....client import Client
 from ....errors import JobNotFound, PgqError
+from ....trees import Tree
 from ....worker import RunningJob, Worker
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
@@ -28,8 +29,18 @@ QUEUES: dict[str, dict[str, Any]] = {
     REPORTS: {},
 }
 SCHEDULES: dict[str, dict[str, Any]] = {
-    "demo-digest": {"queue": MAILS, "every": 30 * SECOND, "payload": {"template": "digest"}},
-    "demo-nightly": {"queue": REPORTS, "cron": "30 2 * * *", "timezone": "Europe/Berlin"},
+    "demo-digest": {
+        "queue": MAILS,
+        "every": 30 * SECOND,
+        "payload": {"template": "digest"},
+        "headers": {"task": "shop.send_digest"},
+    },
+    "demo-nightly": {
+        "queue": REPORTS,
+        "cron": "30 2 * * *",
+        "timezone": "Europe/Berlin",
+        "headers": {"task": "shop.report_sales"},
+    },
 }
 PLACEMENT = {WEBHOOKS: 1, IMAGES: 2}
 """With --cluster. Mails depend on reports, so both stay on shard 0."""
@@ -89,27 +100,41 @@ def _produce(client: Client, stopped: threading.Event) -> None:
 def _place_order(client: Client, order: int) -> None:
     customer = _random.choice(CUSTOMERS)
     mail = {"to": f"{customer}@example.com", "order": order}
-    client.enqueue(MAILS, mail | {"template": "receipt"})
+    client.enqueue(MAILS, mail, headers=_task("send_receipt"))
     if order % 4 == 0:
-        client.enqueue(WEBHOOKS, {"event": "order.paid", "order": order}, group_key=customer)
+        event = {"event": "order.paid", "order": order}
+        client.enqueue(WEBHOOKS, event, headers=_task("call_webhook"), group_key=customer)
     if order % 40 == 0:
-        client.enqueue(MAILS, mail | {"template": "review"}, delay=600 * SECOND)
-        client.enqueue_tree(
-            {
-                "queue": IMAGES,
-                "payload": {"album": order},
-                "children": [{"queue": IMAGES, "payload": {"width": n}} for n in (160, 640, 1280)],
-            }
-        )
+        client.enqueue(MAILS, mail, headers=_task("request_review"), delay=600 * SECOND)
+        client.enqueue_tree(_album(order))
     if order % 200 == 0:
-        invoice = client.enqueue(REPORTS, {"invoice": order}).job_id
+        invoice = client.enqueue(REPORTS, {"invoice": order}, headers=_task("render_invoice"))
         with suppress(JobNotFound):  # the invoice is already done
-            client.enqueue(MAILS, mail | {"template": "invoice"}, depends_on=[invoice])
+            client.enqueue(MAILS, mail, headers=_task("send_invoice"), depends_on=[invoice.job_id])
+
+
+def _album(order: int) -> Tree:
+    return {
+        "queue": IMAGES,
+        "payload": {"album": order},
+        "headers": _task("build_album"),
+        "children": [
+            {"queue": IMAGES, "payload": {"width": width}, "headers": _task("resize_image")}
+            for width in (160, 640, 1280)
+        ],
+    }
+
+
+def _task(name: str) -> dict[str, str]:
+    """Return the header from which the dashboard takes a job's task name."""
+    return {"task": f"shop.{name}"}
 
 
 def send_mail(job: RunningJob) -> object:
-    """Simulate a fast job."""
+    """Simulate a fast job that rarely fails."""
     time.sleep(_random.uniform(0.02, 0.2))
+    if _random.random() < 0.02:
+        raise ConnectionResetError("smtp.example.com closed the connection")
     return {"message_id": f"<{job.job_id}@example.com>"}
 
 
@@ -124,8 +149,10 @@ def call_webhook(job: RunningJob) -> object:
 
 
 def render(client: Client, job: RunningJob) -> object:
-    """Simulate a slow job that reports its progress."""
+    """Simulate a slow job that reports its progress and sometimes fails."""
     for percent in range(0, 100, 20):
         client.heartbeat(job.job_id, job.token, progress={"percent": percent})
         time.sleep(_random.uniform(0.2, 0.6))
+    if _random.random() < 0.1:
+        raise TimeoutError("the upload to files.example.com timed out")
     return {"bytes": _random.randrange(20_000, 900_000)}
