@@ -66,39 +66,34 @@ def migrate(
 
     The change is one transaction, after which the command repairs the indexes.
     """
-    host = current_host.get()
-    if host and not check and (downgrade or to != _install.HEAD):
-        fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
-    if downgrade and to == _install.HEAD:
-        raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
-    options = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
-    if check and options:
-        raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
+    _validate_target(to, check=check, downgrade=downgrade)
+    storage = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
     if check:
+        if storage:
+            raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
         _check(ctx, _install.resolve(to))
         return None
     with connection_hint(ctx.dsn):
         change = _install.migrate(
             ctx.dsn, to=to, schema=ctx.schema, downgrade=downgrade, shard=shard, unlogged=unlogged
         )
-    if host:
+    if host := current_host.get():
         host.after_migrate()
     indexes, complete = _repair_indexes(ctx)
-    if change.former_name:
-        options.append(f'repaired its functions after a rename from "{escape(change.former_name)}"')
-    options += [f"repaired index {escape(name)}" for name in indexes]
-    options += [] if complete else ["indexes still need repair"]
-    if change.start == change.end:
-        repairs = ["repaired its privileges and records"] if change.repaired else []
-        text = f"is at {change.end}: {', '.join(options + repairs) or 'nothing to do'}"
-    else:
-        text = f"went from {change.start} to {change.end}"
-        text += f": {', '.join(options)}" if options else ""
+    text = _describe_change(change, storage + _describe_repairs(change, indexes, complete=complete))
     repaired = {"repaired": True} if change.repaired or change.former_name or indexes else {}
     return Result(
         {"schema": ctx.schema, "start": change.start, "end": change.end, **repaired},
         f'schema "{escape(ctx.schema)}" {text}',
     )
+
+
+def _validate_target(to: str, *, check: bool, downgrade: bool) -> None:
+    host = current_host.get()
+    if host and not check and (downgrade or to != _install.HEAD):
+        fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
+    if downgrade and to == _install.HEAD:
+        raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
 
 
 def _repair_indexes(ctx: Invocation) -> tuple[list[str], bool]:
@@ -112,6 +107,25 @@ def _repair_indexes(ctx: Invocation) -> tuple[list[str], bool]:
         warn(_install.with_hint(error))
         return names, False
     return names, True
+
+
+def _describe_repairs(change: _install.Change, indexes: list[str], *, complete: bool) -> list[str]:
+    repairs = []
+    if change.former_name:
+        repairs.append(f'repaired its functions after a rename from "{escape(change.former_name)}"')
+    repairs += [f"repaired index {escape(name)}" for name in indexes]
+    if not complete:
+        repairs.append("indexes still need repair")
+    if change.repaired and change.start == change.end:
+        repairs.append("repaired its privileges and records")
+    return repairs
+
+
+def _describe_change(change: _install.Change, details: list[str]) -> str:
+    if change.start == change.end:
+        return f"is at {change.end}: {', '.join(details) or 'nothing to do'}"
+    text = f"went from {change.start} to {change.end}"
+    return f"{text}: {', '.join(details)}" if details else text
 
 
 def _check(ctx: Invocation, target: str) -> None:

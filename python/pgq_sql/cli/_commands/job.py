@@ -4,16 +4,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields
 from datetime import timedelta
 from itertools import chain
-from typing import Annotated
+from typing import Annotated, Any
 
 from ..._sql_interface._job_ids import shard_of
 from ..._text._crash_limit import died_at_crash_limit
 from ..._text._durations import with_forever
 from ..._text._task_names import shown_task
-from ...client import _follow_up_links, _follow_ups
+from ...client import Client, _follow_up_links, _follow_ups
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
-from ...models import FailedAttempt, RetryState, Step, StepFailure, WaitReason, WaitState
+from ...models import FailedAttempt, JobState, RetryState, Step, StepFailure, WaitReason, WaitState
 from .._command import Invocation, Result, command
 from .._input.options import duration_option, id_argument
 from .._operations import compatibility
@@ -68,46 +68,16 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     found = ctx.client.get_job(job_id)
     errors, external_ids, reasons = compatibility.job_details(ctx.client, job_id)
     if found is None:
-        if (new_shard := compatibility.job_moved_to(ctx.client, job_id)) is not None:
-            raise JobNotFound(
-                f"job {job_id} has moved to shard {new_shard} and has a new id there",
-                hint="Find it by its external id, or with `pgq jobs`.",
-            )
-        hint, shard = RETENTION_HINT, compatibility.shard_number(ctx.client)
-        if errors:
-            hint = f"It went to a dead-letter queue. See: pgq job {errors[0].job_id}"
-        elif shard is not None and job_id > 0 and (owner := shard_of(job_id)) != shard:
-            hint = f"Its id belongs to shard {owner}, and this is shard {shard}."
-        raise JobNotFound(f"job {job_id} does not exist", hint=hint)
+        raise _not_found(ctx.client, job_id, errors)
     values = {field.name: getattr(found, field.name) for field in fields(found)}
     values["started_at"] = compatibility.started_at(ctx.client, job_id)
     values["keep_dead"] = compatibility.keep_dead(ctx.client, job_id)
-    task = shown_task(found.headers, found.payload)
-    is_in_history = any(entry.error == found.last_error for entry in errors)
-    shown: dict[str, object] = {"job_id": job_id, "queue": found.queue, "task": task}
-    if died_at_crash_limit(
-        found.reason, found.attempt, found.max_attempts, error_is_in_history=is_in_history
-    ):
-        shown["died_of"] = found.last_error
-    shown |= values
-    shown["external_id"] = ", ".join(external_ids) or None
-    options = compatibility.job_options(ctx.client, job_id)
-    follow_up = options.pop("follow_up", None) if options else None
-    readable = with_forever(options or {})
-    shown |= {name: value for name, value in readable.items() if shown.get(name) is None}
-    if follow_up:
-        follow_up = _follow_up_links.with_state(ctx.client, follow_up)
-        state = _follow_up_links.describe_state(follow_up)
-        del follow_up["stored_as"], follow_up["letter_id"]  # not keys of the JSON output
-        shown["follow_up"] = ". ".join(filter(None, (_follow_ups.describe(follow_up), state)))
-    # A schema that lacks get_job_options has no record of follow-up jobs.
-    if options is not None and (origin := _follow_up_links.origin(ctx.client, job_id)):
-        shown["follow_up_of"] = _origin(origin)
-    values |= {"options": options, "follow_up": follow_up}
+    options, follow_up, links = _options_and_follow_ups(ctx.client, job_id)
+
+    shown = _shown_fields(found, values, errors, external_ids, options or {}) | links
     if compatibility.waits_without_deadline(ctx.client, [found]):
         shown["run_at"] = ON_SIGNAL
-    if found.last_error and is_in_history:
-        shown["last_error"] = found.last_error.partition("\n")[0]
+
     steps = compatibility.steps(ctx.client, job_id)
     waits = compatibility.waits(ctx.client, job_id)
     failures = compatibility.step_failures(ctx.client, job_id)
@@ -117,10 +87,14 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         _explanation(reasons), _steps(steps, waits), failed, _retries(retry_state), _history(errors)
     )
     lines = (escape(line).rstrip() for line in sections)
-    values |= {"external_ids": external_ids, "errors": errors, "wait_reasons": reasons}
     return Result(
         {
             **values,
+            "options": options,
+            "follow_up": follow_up,
+            "external_ids": external_ids,
+            "errors": errors,
+            "wait_reasons": reasons,
             "steps": steps,
             "waits": waits,
             "step_failures": failures,
@@ -128,6 +102,62 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         },
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
+
+
+def _not_found(client: Client, job_id: int, errors: Sequence[FailedAttempt]) -> JobNotFound:
+    """Return the error for a missing job, with a hint on where to look for it."""
+    if (new_shard := compatibility.job_moved_to(client, job_id)) is not None:
+        return JobNotFound(
+            f"job {job_id} has moved to shard {new_shard} and has a new id there",
+            hint="Find it by its external id, or with `pgq jobs`.",
+        )
+    hint, shard = RETENTION_HINT, compatibility.shard_number(client)
+    if errors:
+        hint = f"It went to a dead-letter queue. See: pgq job {errors[0].job_id}"
+    elif shard is not None and job_id > 0 and (owner := shard_of(job_id)) != shard:
+        hint = f"Its id belongs to shard {owner}, and this is shard {shard}."
+    return JobNotFound(f"job {job_id} does not exist", hint=hint)
+
+
+def _options_and_follow_ups(
+    client: Client, job_id: int
+) -> tuple[dict[str, Any] | None, dict[str, Any] | None, dict[str, str]]:
+    """Return the job's options, its follow-up job, and the table's rows about follow-up jobs."""
+    options = compatibility.job_options(client, job_id)
+    if options is None:  # A schema that lacks get_job_options has no record of follow-up jobs.
+        return None, None, {}
+    links = {}
+    if follow_up := options.pop("follow_up", None):
+        follow_up = _follow_up_links.with_state(client, follow_up)
+        state = _follow_up_links.describe_state(follow_up)
+        del follow_up["stored_as"], follow_up["letter_id"]  # not keys of the JSON output
+        links["follow_up"] = ". ".join(filter(None, (_follow_ups.describe(follow_up), state)))
+    if origin := _follow_up_links.origin(client, job_id):
+        links["follow_up_of"] = _origin(origin)
+    return options, follow_up, links
+
+
+def _shown_fields(
+    found: JobState,
+    values: Mapping[str, object],
+    errors: Sequence[FailedAttempt],
+    external_ids: Sequence[str],
+    options: dict[str, Any],
+) -> dict[str, object]:
+    """Return the job's fields and options in the order of the table."""
+    task = shown_task(found.headers, found.payload)
+    shown: dict[str, object] = {"job_id": found.job_id, "queue": found.queue, "task": task}
+    is_in_history = any(entry.error == found.last_error for entry in errors)
+    if died_at_crash_limit(
+        found.reason, found.attempt, found.max_attempts, error_is_in_history=is_in_history
+    ):
+        shown["died_of"] = found.last_error
+    shown |= values
+    if found.last_error and is_in_history:  # The whole text follows the table.
+        shown["last_error"] = found.last_error.partition("\n")[0]
+    shown["external_id"] = ", ".join(external_ids) or None
+    readable = with_forever(options)
+    return shown | {name: value for name, value in readable.items() if shown.get(name) is None}
 
 
 def _origin(origin: _follow_up_links.Origin) -> str:

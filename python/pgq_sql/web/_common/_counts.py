@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from typing import get_args
+from typing import TypeAlias, get_args
 
 from starlette.requests import Request
 
 from ...client._figures import EXACT, HISTORY, LIVE, SUBSTATES, UNSAMPLED_BOUND, Count, Figures
 from ...words import State
 from ._queries import PAGE, client_of, has_release, queue_names, select
+
+Tabs: TypeAlias = dict[str | None, Count]
+"""The number of matches in each state. None is the tab of all states."""
 
 SEARCHED = 5000
 """A page searches jobs that the user did not ask for only if there are fewer than this."""
@@ -52,35 +55,54 @@ def stored(request: Request, states: tuple[str, ...], queue: str | None = None) 
     return matching(request, json.dumps({"queue": queue} if queue else {}), SEARCHED, state=states)
 
 
-def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[str | None, Count]:
-    """Return the counts of the tabs. None is the tab of all states. A costly count is omitted."""
+def by_state(request: Request, given: dict[str, str], job_filter: str) -> Tabs:
+    """Return the counts of the tabs. A costly count is omitted."""
     known, queue = Figures(client_of(request), history=True), given.get("queue")
     conditions = {key: value for key, value in given.items() if key != "state"}
-    counts: dict[str | None, Count] = {}
-    if conditions.keys() <= {"queue"} and (
-        queue or not known.is_large(None) or len(queue_names(request)) <= PAGE
-    ):
-        source = (
-            "(select queue from {schema}.queues where queue = coalesce(%(queue)s::text, queue))"
-        )
-        for _, of_queue in known.queues(source, queue=queue):
-            counts |= {key: counts.get(key, Count(0)) + one for key, one in of_queue.items()}
+    counts = _of_whole_queues(request, known, queue) if conditions.keys() <= {"queue"} else {}
     substates: Sequence[str] = SUBSTATES if has_release(request, "0004") else ()
     for state in (*LIVE, *substates, "dead", *HISTORY):
         if state in counts:
             continue
-        history = state in HISTORY
-        if not known.is_large(queue, history) or given.keys() & {"ids", "external_id"}:
-            counts[state] = matching(request, job_filter, EXACT, state=state)
-        elif not known.has_sample:
-            if not conditions or not stored(request, (state,), queue).more:
-                counts[state] = matching(request, job_filter, UNSAMPLED_BOUND, state=state)
-        elif conditions.keys() <= set(_SAMPLED):
-            counts[state] = known.estimate([state], 0, *map(given.get, _SAMPLED))
+        if (count := _of_state(request, known, state, conditions, job_filter)) is not None:
+            counts[state] = count
     if counts.keys() >= set(get_args(State)):
-        counts[None] = sum((counts[state] for state in get_args(State)), Count(0))
-        # Each count has its own snapshot, so the sum can include a moving job twice.
-        is_large = known.is_large(queue) or known.is_large(queue, history=True)
-        if not is_large and 0 < counts[None].value <= _RECOUNTED:
-            counts[None] = matching(request, job_filter, EXACT, state=get_args(State))
+        counts[None] = _of_all_states(request, known, queue, counts, job_filter)
     return counts
+
+
+def _of_whole_queues(request: Request, known: Figures, queue: str | None) -> Tabs:
+    """Add up the figures of one queue or of all, unless there are both many jobs and queues."""
+    if not queue and known.is_large(None) and len(queue_names(request)) > PAGE:
+        return {}
+    counts: Tabs = {}
+    source = "(select queue from {schema}.queues where queue = coalesce(%(queue)s::text, queue))"
+    for _, of_queue in known.queues(source, queue=queue):
+        counts |= {key: counts.get(key, Count(0)) + one for key, one in of_queue.items()}
+    return counts
+
+
+def _of_state(
+    request: Request, known: Figures, state: str, conditions: dict[str, str], job_filter: str
+) -> Count | None:
+    """Count or estimate the matches in one state. Return None if that would be costly."""
+    queue = conditions.get("queue")
+    if not known.is_large(queue, state in HISTORY) or conditions.keys() & {"ids", "external_id"}:
+        return matching(request, job_filter, EXACT, state=state)
+    if known.has_sample:
+        can_estimate = conditions.keys() <= set(_SAMPLED)
+        return known.estimate([state], 0, *map(conditions.get, _SAMPLED)) if can_estimate else None
+    if conditions and stored(request, (state,), queue).more:
+        return None
+    return matching(request, job_filter, UNSAMPLED_BOUND, state=state)
+
+
+def _of_all_states(
+    request: Request, known: Figures, queue: str | None, counts: Tabs, job_filter: str
+) -> Count:
+    total = sum((counts[state] for state in get_args(State)), Count(0))
+    # Each count has its own snapshot, so the sum can include a moving job twice.
+    is_large = known.is_large(queue) or known.is_large(queue, history=True)
+    if not is_large and 0 < total.value <= _RECOUNTED:
+        return matching(request, job_filter, EXACT, state=get_args(State))
+    return total
