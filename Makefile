@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help demo cluster test test-full test-versioned test-python test-lowest test-sql test-all
-.PHONY: lab check sql sync reference docs open-release freeze bench format dist clean
+.PHONY: coverage lab check sql sync reference docs open-release freeze bench format dist clean
 
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -102,6 +102,17 @@ test: $(VENV)/.installed-test ## run the quick tests: SQL, migrations, client, w
 # xdist would start the files with the fewest tests last, and here those take the longest.
 test-full: $(VENV)/.installed-dev ## run the other tests: races, installation, faults, integrations
 	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
+
+# The other folders test the SQL, earlier releases, the manual and the tools.
+COVERED := $(addprefix tests/python/,cli client handlers worker django_app integrations web router)
+
+coverage: export COVERAGE_RCFILE := $(abspath tools/coverage.toml)
+coverage: $(VENV)/.installed-dev ## report the package's branch coverage, including child processes
+	$(PIP) 'coverage>=7.10.6'
+	rm -rf build/coverage
+	-$(BIN)/coverage run -m pytest $(PYTEST_OPTIONS) $(or $(ARGS),$(COVERED))
+	$(BIN)/coverage combine --quiet
+	$(BIN)/coverage report
 
 test-versioned: $(VENV)/.installed-dev ## run the tests that depend on the server's version
 	$(PYTEST) --target=versioned $(ARGS)
