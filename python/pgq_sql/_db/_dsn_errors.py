@@ -101,7 +101,8 @@ def _misplaced_password(given: Mapping[str, str]) -> str | None:
     if "@" in host[1:] and not host.startswith("/"):
         mistake = f"the host contains @. {_ENCODE}"
     # After a / in a URL's password, libpq takes the real address for a part of the database name.
-    elif re.search(r"@.*[/:.]", given.get("dbname", ""), re.DOTALL):
+    # Callers have converted a URL to settings, so a correct name such as shop@eu looks the same.
+    elif "@" in given.get("dbname", ""):
         mistake = f"the database name contains @. {_ENCODE}"
     elif names := [n for n, v in given.items() if has_password(v) and not _SECRET_NAME.search(n)]:
         mistake = (

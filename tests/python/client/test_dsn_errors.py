@@ -22,6 +22,7 @@ MARK = "zqzq"
 URL = "postgresql://app:{}@db.invalid/shop"
 FORMS = (
     *(URL, f'"{URL}"', f" {URL}", f"jdbc:{URL}", f"PGQ_DSN={URL}", f"{URL}?schema=a"),
+    "postgresql://app:{}@db",
     "postgis://app:{}@db.invalid/shop",
     "postgresql+psycopg://app:{}@db.invalid:1/shop",
     "postgresql://db.invalid/shop?sslpassword={}",
@@ -92,6 +93,7 @@ def test_no_exception_shows_the_password(no_hosts, caplog, use):
         ("postgis://db.invalid", "must begin with postgresql://"),
         (URL.format("7%x"), "invalid percent-encoding"),
         (URL.format("a@b"), "the host contains @"),
+        ("postgresql://app:a@b/c@db", "the database name contains @"),
         (URL.format("1/b"), "the database name contains @"),
         (f"{URL}?sslmod=require", '"sslmod". Write sslmode'),
         ("database=shop password=a", "Write dbname"),
@@ -103,7 +105,7 @@ def test_no_exception_shows_the_password(no_hosts, caplog, use):
         ("host= password=a", "the value of host"),
         (URL.format("a%40b"), "unknown host"),
         ("postgresql://name%40server:a@db.invalid/shop", "unknown host"),
-        ("host=db.invalid user=name@server password=a dbname=shop@eu", "unknown host"),
+        ("host=db.invalid user=name@server password=a", "unknown host"),
     ],
 )
 def test_the_error_names_the_mistake(no_hosts, dsn, mistake):
