@@ -67,7 +67,10 @@ def test_starts_with_a_password_during_an_outage():
 def test_demo_has_traffic_and_drops_its_queues(conn, database):
     done = "select count(distinct queue) from pgq_sql.done_jobs"
     named = "select count(distinct queue), bool_and(headers ? 'task') from pgq_sql.all_jobs"
-    errors = "select e.error from pgq_sql.all_jobs j, pgq_sql.get_job_errors(j.job_id) e"
+    errors = """
+        select e.error from pgq_sql.all_jobs j, pgq_sql.get_job_errors(j.job_id) e
+        where j.queue = 'demo-webhooks' and j.payload ->> 'order' = '1000' and e.attempt = 1
+    """
     with running(*PGQ, "demo", "--web", "--port=0", stop=signal.SIGTERM, PGQ_DSN=database) as url:
         wait_until(lambda: conn.execute(done).fetchone() == (3,), 60)
         assert "demo-webhooks" in get(url).text

@@ -45,6 +45,7 @@ SCHEDULES: dict[str, dict[str, Any]] = {
 PLACEMENT = {WEBHOOKS: 1, IMAGES: 2}
 """With --cluster. Mails depend on reports, so both stay on shard 0."""
 CUSTOMERS = ("ada", "alan", "barbara", "donald", "edsger", "grace")
+FIRST_ORDER = 1000
 
 _random = random.SystemRandom()
 
@@ -89,7 +90,7 @@ def traffic(client: Client, concurrency: int, *, keep: bool) -> Iterator[None]:
 
 
 def _produce(client: Client, stopped: threading.Event) -> None:
-    for order in count(1000):
+    for order in count(FIRST_ORDER):
         with suppress(psycopg.OperationalError):  # the dashboard reports an outage
             _place_order(client, order)
         # The peaks exceed the rate limit of the mails, so a backlog forms and drains.
@@ -102,8 +103,7 @@ def _place_order(client: Client, order: int) -> None:
     mail = {"to": f"{customer}@example.com", "order": order}
     client.enqueue(MAILS, mail, headers=_task("send_receipt"))
     if order % 4 == 0:
-        event = {"event": "order.paid", "order": order}
-        client.enqueue(WEBHOOKS, event, headers=_task("call_webhook"), group_key=customer)
+        client.enqueue(WEBHOOKS, _payment(order), headers=_task("call_webhook"), group_key=customer)
     if order % 40 == 0:
         client.enqueue(MAILS, mail, headers=_task("request_review"), delay=600 * SECOND)
         client.enqueue_tree(_album(order))
@@ -111,6 +111,10 @@ def _place_order(client: Client, order: int) -> None:
         invoice = client.enqueue(REPORTS, {"invoice": order}, headers=_task("render_invoice"))
         with suppress(JobNotFound):  # the invoice is already done
             client.enqueue(MAILS, mail, headers=_task("send_invoice"), depends_on=[invoice.job_id])
+
+
+def _payment(order: int) -> dict[str, object]:
+    return {"event": "order.paid", "order": order}
 
 
 def _album(order: int) -> Tree:
@@ -141,7 +145,9 @@ def send_mail(job: RunningJob) -> object:
 def call_webhook(job: RunningJob) -> object:
     """Simulate a job that fails at random, so that a redriven job usually succeeds."""
     time.sleep(_random.uniform(0.05, 0.4))
-    if _random.random() < 0.2:
+    # The first call always fails, so that the dashboard has a traceback from the start.
+    is_first_call = job.payload == _payment(FIRST_ORDER) and job.attempt == 1
+    if is_first_call or _random.random() < 0.2:
         raise ConnectionError("hooks.example.com returned 502 Bad Gateway")
     if _random.random() < 0.15:
         raise TimeoutError("hooks.example.com did not respond")
