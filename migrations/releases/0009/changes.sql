@@ -61,7 +61,8 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = case group_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
+        hint = case group_key
+          when '' then 'A job without a group has a null key.' else 'Hash longer keys.' end;
   end if;
 end
 $$;

@@ -65,7 +65,7 @@ def test_a_misspelled_option_gets_the_valid_ones(client):
 
 @pytest.mark.parametrize("name", ["dedup_key", "group_key"])
 def test_the_hint_for_a_key_depends_on_its_length(client, conn, name):
-    for key, hint in ("", "pass null"), ("x" * 1001, "Hash longer keys"):
+    for key, hint in ("", "null"), ("x" * 1001, "Hash longer keys"):
         with pytest.raises(psycopg.errors.InvalidParameterValue, match=hint):
             conn.execute(f"select pgq_sql.enqueue('q', {name} => %s)", [key])
 
