@@ -28,9 +28,10 @@ class Consuming(BaseClient):
     ) -> list[Job]:
         """Lease up to `n` ready jobs and return them in run order.
 
-        Settle each job with `ack`, `retry` or `dead_letter` before its `lease_until`. The call does
-        not wait for jobs. After an empty result, sleep only for the time that `claim_delay_ms`
-        returns.
+        The default order is by priority, highest first, and then by run time. Settle each job with
+        `ack`, `retry` or `dead_letter` before its `lease_until`, or extend the lease with
+        `heartbeat`. An expired lease counts as an attempt. The call does not wait for jobs. After
+        an empty result, sleep only for the time that `claim_delay_ms` returns.
 
         Args:
             queue: The name of the queue.

@@ -65,6 +65,8 @@ class Controlling(BaseClient):
     ) -> bool:
         """Create a queue. Return False, and change nothing, if it already exists.
 
+        To change the settings of an existing queue, call `alter_queue`.
+
         Args:
             queue: The name, 1 to 100 ASCII letters, digits or the characters `_-.:/`. It must not
                 start with `pgq.`.
@@ -75,7 +77,9 @@ class Controlling(BaseClient):
                 also set `max_crashes`.
             max_crashes: A job is dead when this many of its leases expire in a row, even if it has
                 attempts left. At least 4. The default is no limit.
-            visibility_timeout: The duration of a lease. The default is 30 seconds.
+            visibility_timeout: The duration of a lease, from the claim. A `Worker` extends the
+                lease while the job runs; `max_run_time` limits the attempt. The default is 30
+                seconds.
             retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential` (the default).
             retry_factor: The growth factor of exponential backoff, 1 to 1000. The default is 2.
             retry_delay: The delay before the first retry. The default is 0.5 seconds.
@@ -83,7 +87,8 @@ class Controlling(BaseClient):
                 job's `retry_delay`, whichever is longer.
             retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10. The
                 default is `(0.8, 1.2)`.
-            expires_in: How long after its run time an unfinished job expires. The default is never.
+            expires_in: How long after it is first due an unfinished job expires and becomes dead,
+                even if it is running or has attempts left. The default is never.
             keep_done: How long done and cancelled jobs are kept. The default keeps none.
                 `timedelta.max` means forever, and requires PostgreSQL 17 or later.
             max_run_time: The longest duration of an attempt, regardless of heartbeats. The default

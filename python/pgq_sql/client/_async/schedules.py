@@ -66,9 +66,10 @@ class Scheduling(BaseClient):
     ) -> bool:
         """Create or replace a schedule. Return False if an identical one already exists.
 
-        The schedule enqueues a job at each tick of either `cron` or `every`. When it is replaced,
-        omitted arguments return to their defaults, and a pause is kept. The arguments from
-        `priority` to `options` apply to each job, as in `enqueue`.
+        The schedule enqueues a job at each tick of either `cron` or `every`. Claims on its queue
+        and `sweep` fire it, so it needs no scheduler process. When it is replaced, omitted
+        arguments return to their defaults, and a pause is kept. The arguments from `priority` to
+        `options` apply to each job, as in `enqueue`.
 
         Args:
             name: The name of the schedule, 1 to 200 bytes.
@@ -76,8 +77,9 @@ class Scheduling(BaseClient):
                 `task.prepare(...)`. The jobs then have the options of the task, except those that
                 are given here.
             cron: Five fields (minute, hour, day of month, month, day of week) or a macro such as
-                `@daily`.
-            every: An interval of at least 1 second, counted from 1970-01-01 UTC.
+                `@daily`. Sunday is 0 or 7.
+            every: An interval of at least 1 second, counted from 1970-01-01 UTC, not from this
+                call.
             payload: The payload of each job, any JSON value. The default is `{}`.
             timezone: The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.
             misfire: Which missed ticks run: the latest (`one`, the default), each (`all`) or none
@@ -90,8 +92,10 @@ class Scheduling(BaseClient):
             max_attempts: The maximum number of attempts of a job, including the first.
             retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
                 retry settings that the call does not give, instead of the queue's.
-            visibility_timeout: The duration of a lease.
-            expires_in: How long after its run time an unfinished job expires.
+            visibility_timeout: The duration of a lease, from the claim. A `Worker` extends the
+                lease while the job runs; `max_run_time` limits the attempt.
+            expires_in: How long after it is first due an unfinished job expires and becomes dead,
+                even if it is running or has attempts left.
             retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
             retry_factor: The growth factor of exponential backoff, 1 to 1000.
             retry_delay: The delay before the first retry.

@@ -65,7 +65,7 @@ class Producing(BaseClient):
         queue's value for each queue setting that the call omits.
 
         Args:
-            queue: The name of the queue.
+            queue: The name of an existing queue.
             payload: Any JSON value of up to the queue's `max_payload` bytes. The default is `{}`.
             priority: From -32768 to 32767. Higher runs first. The default is 0.
             delay: How long from now the job is due. It takes precedence over `run_at`.
@@ -73,23 +73,29 @@ class Producing(BaseClient):
             max_attempts: The maximum number of attempts of a job, including the first.
             retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
                 retry settings that the call does not give, instead of the queue's.
-            visibility_timeout: The duration of a lease.
-            expires_in: How long after its run time an unfinished job expires.
+            visibility_timeout: The duration of a lease, from the claim. A `Worker` extends the
+                lease while the job runs; `max_run_time` limits the attempt.
+            expires_in: How long after it is first due an unfinished job expires and becomes dead,
+                even if it is running or has attempts left.
             retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
             retry_factor: The growth factor of exponential backoff, 1 to 1000.
             retry_delay: The delay before the first retry.
             retry_max_delay: The longest retry delay, before jitter.
             retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10.
             group_key: 1 to 1000 bytes. The queue's jobs with the same key run `group_limit` at a
-                time, in the order of their run times, so a later job can overtake a delayed one. A
-                queue with a policy rejects it.
+                time, in the order of their run times, regardless of priority. A later job can
+                overtake a delayed one, but a job that is retrying keeps its place. A queue with a
+                policy rejects the key.
             dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The other dedup
                 arguments require it.
-            dedup_mode: What happens if a live job holds the key. `ignore` (the default) keeps that
-                job, and `replace` overwrites it unless it is running. `debounce` replaces it and
-                runs it `dedup_for` after the last call, and rejects `delay` and `run_at`.
-            dedup_for: How long the key is held, even after the job has ended. The default is the
-                life of the job. `debounce` requires it.
+            dedup_mode: What happens if an unfinished job holds the key. `ignore` (the default)
+                keeps that job, even if it is running, and discards the new payload. `replace`
+                overwrites it, or adds a second job if it is running and no `dedup_for` holds the
+                key. `debounce` replaces it and runs it `dedup_for` after the last call, and rejects
+                `delay` and `run_at`.
+            dedup_for: How long from now the key is held, whether the job ends earlier or later. By
+                default, it is held until the job is done, dead or cancelled. `debounce` requires
+                it.
             dedup_max_wait: With `debounce`, the longest wait after the first call. The default is
                 no limit.
             parent_id: A live job that becomes this job's parent, and runs after its children have
