@@ -18,11 +18,11 @@ from ..client import Client
 from ._connection import open_client, warn_of_missing_shards
 from ._host import current_host
 from ._input.options import OptionGroup
-from ._output.messages import FAILED, fail, format_error
+from ._output.messages import FAILED, STRAY_DSN, fail, format_error
 from ._output.tables import Table
 from ._output.values import print_json
 from ._queue_names import completions, suggesting_queue
-from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION, STRAY_DSN
+from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
 
 _Argument = type(typer.Argument())
 

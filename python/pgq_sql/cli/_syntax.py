@@ -8,6 +8,7 @@ from typer.core import TyperCommand, TyperGroup
 
 from .._db._dsn_errors import has_password
 from ._help_panels import in_panels
+from ._output.messages import STRAY_DSN
 from ._repeated_options import reject_repeated
 
 QUEUE_ARGUMENTS = ("queue", "queues")
@@ -17,8 +18,6 @@ QUEUE_OPTION = "queue_option"
 
 UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
 """The base class of all usage errors, which typer does not export."""
-
-STRAY_DSN = "unexpected connection string. Pass it in quotes after --dsn, or set PGQ_DSN"
 
 
 def _without_flag_types(parameters: list[Any]) -> list[Any]:

@@ -15,9 +15,8 @@ from ...client import AsyncClient, Client
 from ...worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
 from ...worker._internal import import_application
 from ...worker._job._consumers import is_coroutine_function
-from .._output.messages import FAILED, fail
+from .._output.messages import FAILED, STRAY_DSN, fail
 from .._output.values import single_line
-from .._syntax import STRAY_DSN
 
 HANDLERS, SCHEDULES, CLIENT = "MODULE:HANDLERS", "MODULE:SCHEDULES", "MODULE:CLIENT"
 

@@ -18,6 +18,8 @@ from .values import format_count, single_line
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
 NO_QUEUES = "no queues yet; create one with: pgq create NAME"
 
+STRAY_DSN = "unexpected connection string. Pass it in quotes after --dsn, or set PGQ_DSN"
+
 
 def fail(message: str, code: int) -> NoReturn:
     """Print a one-line error and exit with the given code."""
