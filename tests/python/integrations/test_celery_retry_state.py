@@ -74,7 +74,11 @@ def test_a_blocked_save_needs_no_thread_of_the_default_executor(pooled, client, 
 
 
 def test_a_blocked_save_works_while_executors_refuse_work(pooled, database, monkeypatch):
-    def refuse(*_):  # as every executor does after the main thread has ended
+    def refuse(executor, *args, submit=ThreadPoolExecutor.submit):
+        # Every executor refuses after the main thread has ended. Those of asgiref must work here,
+        # because another test may have set up Django.
+        if not executor._thread_name_prefix.startswith("pgq"):
+            return submit(executor, *args)
         raise RuntimeError("cannot schedule new futures after interpreter shutdown")
 
     @pooled.app.task(bind=True, queue="q")

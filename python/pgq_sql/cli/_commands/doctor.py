@@ -83,7 +83,9 @@ def _wait_for_shards(client: Client) -> None:
     for (shard,) in query("select number from {schema}.shard order by number"):
         # The health checks report a shard that fails.
         with _waiting_for(f"shard {shard}"), suppress(PgqError, psycopg.Error):
-            query("select * from {schema}._on_shard_number(%(shard)s::int, false)", shard=shard)
+            query(
+                "select 1 as n from {schema}._on_shard_number(%(shard)s::int, false)", shard=shard
+            )
 
 
 def _check_clocks(client: Client) -> Iterator[Finding]:
