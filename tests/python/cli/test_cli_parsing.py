@@ -112,3 +112,11 @@ def test_which_errors_mean_unreachable():
         (psycopg.errors.UniqueViolation("twice"), False),
     ):
         assert messages.is_unreachable(error) == expected
+
+
+def test_sizes_use_the_same_units_as_postgresql():
+    sizes = [parsers.size(text) for text in ("1 kB", "500MB", "512Mi", "1.5G")]
+    assert sizes == [1024, 500 * 2**20, 512 * 2**20, 3 * 2**29]
+    for text in ("500", "0MB", "-1GB", "much"):
+        with pytest.raises(typer.BadParameter, match="is not a size"):
+            parsers.size(text)

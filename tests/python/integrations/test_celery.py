@@ -328,3 +328,22 @@ def test_guide_with_child_processes(database, tmp_path, monkeypatch):
             worker.stop()
             del sys.modules["mail"]
         running.result()
+
+
+def test_handles_with_the_same_id_are_equal(app):
+    task = app.task(name="echo")(echo)
+    first, second = task.delay(1), task.delay(2)
+    assert first == first.id != second
+    assert {first, second, AsyncResult(first.id)} == {first, second}
+    assert (repr(first), repr(task)) == (f"<AsyncResult {first.id}>", "<Task echo>")
+
+
+def test_the_same_request_and_logger_calls_as_in_celery(app, caplog):
+    @app.task(bind=True)
+    def report(self):
+        values = self.request.get("retries"), self.request.get("missing", "default")
+        celery.get_task_logger("shop").warning("%s, %s", *values)
+
+    report.apply().revoke()
+    assert (caplog.records[0].name, caplog.messages[0]) == ("shop", "0, default")
+    assert "is not revoked" in caplog.text

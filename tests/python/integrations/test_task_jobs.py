@@ -96,3 +96,11 @@ def test_errors_name_the_capability(client, as_role, call):
             with pytest.raises(NotAllowed) as error:
                 call(job, method)
             assert capability in error.value.hint
+
+
+def test_a_coroutine_reads_the_same_progress(client):
+    job = Tasks(client).task(queue="q")(order).enqueue()
+    assert asyncio.run(job.async_get_progress()) is None
+    (claimed,) = client.claim("q", "w")
+    client.heartbeat(claimed.job_id, claimed.token, progress={"rows": 3})
+    assert asyncio.run(job.async_get_progress()) == job.get_progress() == {"rows": 3}

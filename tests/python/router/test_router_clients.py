@@ -319,3 +319,13 @@ def test_demo_on_four_servers(router_server, monkeypatch):
     assert figures["mistakes"] == []
     assert figures["acked_by_shard"] == {"0": 2, "1": 3, "2": 3}
     assert_usage_error("demo --cluster --data here")
+
+
+def test_the_async_client_finds_the_same_shards(cluster, client):
+    async def main():
+        async with AsyncClient(cluster.dsn) as routed, await routed.shard_client("q1") as shard:
+            assert (await routed.is_router(), await shard.is_router()) == (True, False)
+            assert await shard.shard_number() == 1
+            return await routed.list_shards(), await routed.queue_shard("q1")
+
+    assert asyncio.run(main()) == (client.list_shards(), client.queue_shard("q1"))

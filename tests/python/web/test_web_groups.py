@@ -145,3 +145,11 @@ def test_release_0002_can_only_unblock(old_database):
         assert "was unblocked" in submit(web, question, "Unblock group").text
         assert "is not blocked" in web.get(f"/group/unblock?{GROUP}").text
         assert len(client.claim("q", "w")) == 1
+
+
+def test_the_same_form_pauses_a_queue_for_a_time(web, client):
+    client.enqueue("q")
+    pause = form(web, "/queue/pause-until?name=q")
+    assert pause(duration="soon").status_code == 400
+    assert "2200-01-01" in pause(until="2200-01-01T00:00").text
+    assert client.claim("q", "w") == []
