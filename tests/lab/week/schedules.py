@@ -29,7 +29,7 @@ def troubled_schedule(kind, stage):
 
 
 def guided_rollback(stage):
-    option = re.search(r"add `(--[\w-]+)`", text_of(stage.setup.rollback_steps))[1]
+    option = re.search(r"worker with `(--[\w-]+)`", text_of(stage.setup.rollback_steps))[1]
     stage.stop(_release(stage, OLD))
     stage.stop(_release(stage, NEW))
     assert _names(stage) == NEW
