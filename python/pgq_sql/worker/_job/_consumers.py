@@ -12,6 +12,7 @@ from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ..._text._flags import warn_of_non_booleans
+from ..._text._numbers import require_at_least, require_number
 from ...errors import InvalidArgument
 from ...models import Job
 
@@ -160,18 +161,3 @@ def is_coroutine_function(handler: object) -> bool:
     """Return whether `handler` or its `__call__` method is a coroutine function."""
     call = getattr(type(handler), "__call__", None)  # noqa: B004
     return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(call)
-
-
-def require_number(name: str, value: Any) -> None:
-    """Raise a TypeError that names the option if its value cannot be compared with a number."""
-    try:
-        _ = value < 0  # isinstance would reject proxies, such as lazily read settings
-    except TypeError:
-        raise TypeError(f"{name} must be a number, not {type(value).__name__}") from None
-
-
-def require_at_least(name: str, value: float, minimum: int) -> None:
-    """Reject a value that is not a number, or is below the minimum."""
-    require_number(name, value)
-    if value < minimum:
-        raise InvalidArgument(f"{name} must be at least {minimum}, not {value}")
