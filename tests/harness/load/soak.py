@@ -41,6 +41,8 @@ WORKER_OPTIONS = ("--metrics-port", "0", "--sweep-interval", "20s")
 PERMANENT_WORKERS = ("threads", "processes")
 HANGING_JOBS = 12
 """One for each slot of the permanent workers."""
+RETURN_LARGE_BLOCKS = {"MALLOC_MMAP_THRESHOLD_": str(2**20)}
+"""Makes glibc return each freed block of 1 MB or more to the system."""
 
 RELATIONS = """
 select relname, relkind = 'r', pg_table_size(oid) from pg_class
@@ -105,7 +107,7 @@ class Soak:
     @contextmanager
     def _worker(self, name, dsn, stop=signal.SIGTERM):
         command = guide_command(f"{soak_app.__name__}:tasks", processes=name != "threads")
-        variables = {soak_app.EVENTS_VARIABLE: str(self._events_path)}
+        variables = {soak_app.EVENTS_VARIABLE: str(self._events_path), **RETURN_LARGE_BLOCKS}
         process = WorkerProcess([*command, *WORKER_OPTIONS], dsn, name, self.folder, **variables)
         try:
             yield process

@@ -33,8 +33,11 @@ it rises by no more than this from the middle third of the run to the last:
 | Median and 95th percentile of the time from enqueue to start | Lower quartile | 50% plus 5 ms |
 
 A figure that grows steadily from zero rises by 50%. A run much shorter than an hour fails, because
-the tables are still filling. The limit on memory applies to each process, because a process can
-grow by 1 MB at once when Python reallocates its table of interned strings.
+the tables are still filling. The limit on memory applies to each process.
+
+The workers run with glibc's `MALLOC_MMAP_THRESHOLD_` at 1 MB. Without it, a threaded worker grows
+in occasional steps of 2 MB: Python reallocates its table of interned strings, and glibc keeps the
+freed table in the arena of the thread that allocated it.
 
 ![Sizes, rows, memory and latency over time](soak.png)
 """
