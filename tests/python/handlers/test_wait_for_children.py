@@ -193,15 +193,8 @@ async def two_parts(job):
 @every_runner
 def test_the_second_part_runs_although_the_children_end_before_the_ack(mode, client):
     jobs = [client.enqueue("q", how).job_id for how in ("return", "transaction", "ack")]
-    mode.run(client, two_parts)
+    assert outcomes(mode.run(client, two_parts)) == {"acked": 6}
     assert [client.wait(job_id, 0) for job_id in jobs] == [[10, 20]] * 3
-
-
-@in_runners("threads", "processes", "drain")
-@pytest.mark.parametrize("how", ["return", "transaction", "ack"])
-def test_both_parts_count_as_acked(mode, client, how):
-    client.enqueue("q", how)
-    assert outcomes(mode.run(client, two_parts)) == {"acked": 2}
 
 
 @in_runners("threads")
