@@ -13,6 +13,7 @@ from support.worker.handlers import (
     every_runner,
     every_worker,
     hang,
+    in_runners,
     note,
     notes,
     outcomes,
@@ -40,8 +41,9 @@ def test_the_lease_of_a_blocking_handler_is_renewed(mode, client):
     assert outcomes(mode.run(client, block)) == {"acked": 1}
 
 
-@every_worker
+@in_runners("threads", "loop", "loop in processes")
 def test_cancelling_the_job_stops_its_handler(mode, client, conn):
+    """test_parity.py covers the runner "processes". These also run on a second Python version."""
     job_id = client.enqueue("q").job_id
     with mode.running(client, hang, renew_interval=SECOND / 5) as worker:
         wait_for_note(conn, job_id, "started")

@@ -18,7 +18,9 @@ def reject(job, value):
     raise DeadLetter(value)
 
 
+@pytest.mark.parametrize("mode", [one for one in MODES if one.is_drain], ids=str)
 def test_results_and_failures(mode, client):
+    """test_parity.py covers the workers."""
     done = [mode.enqueue(client, function, 21) for function in (double, async_double)]
     dead = mode.enqueue(client, reject, "no such order")
     report = mode.run(client)

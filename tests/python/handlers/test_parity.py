@@ -15,7 +15,13 @@ from pgq_sql import AsyncBatch, AsyncRunningJob, Batch, RunningJob, worker
 from support.postgres.servers import ROOT
 
 QUICK = [name for name, one in SCENARIOS.items() if not one.slow]
-TASK_SAMPLE = ["fields", "dead_letter_on", "job_transaction", "step_sets_serializable"]
+TASK_SAMPLE = [
+    "fields",
+    "dead_letter",
+    "dead_letter_on",
+    "job_transaction",
+    "step_sets_serializable",
+]
 
 
 @pytest.mark.parametrize(

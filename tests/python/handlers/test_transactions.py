@@ -158,7 +158,8 @@ async def ack_serializably(batch):
         await resolved(conn.execute("set transaction isolation level serializable"))
 
 
-@every_runner
+@in_runners("threads", "loop", "loop in processes", "drain", "async drain")
 def test_a_batch_can_choose_its_isolation_level(mode, client):
+    """test_parity.py covers the runner "processes". These also run on a second Python version."""
     client.enqueue("q", max_attempts=1)
     assert outcomes(mode.run(client, {"q": BatchConsumer(ack_serializably)})) == {"acked": 1}

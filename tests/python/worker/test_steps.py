@@ -39,8 +39,7 @@ from pgq_sql.tracing import traced
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._leases import Leases
 from pgq_sql.worker._steps._step_calls import StepCalls
-from support.apps.step_app import async_order, order, record
-from support.postgres.servers import ROOT, wait_until
+from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.schema.consumers import run_async
 from support.worker.workers import SECOND, WAIT_TIMEOUT, messages, running, states, steal
@@ -51,6 +50,37 @@ QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": 600 * SECOND}
 @pytest.fixture
 def job_id(client):
     return client.enqueue("q").job_id
+
+
+def record(conn, n):
+    conn.execute("insert into effects values (%s)", [n])
+    return n
+
+
+def order(job):
+    first = job.transactional_step("first", lambda conn: record(conn, 1))
+    job.set_progress("half")
+    try:
+        approval = job.wait_for("approved")
+    except Exception:
+        approval = "swallowed"
+    job.sleep("nap", timedelta(0))
+    return [first, approval, job.step("last", lambda: job.attempt)]
+
+
+async def async_order(job):
+    async def write(conn):
+        await conn.execute("insert into effects values (1)")
+        return 1
+
+    first = await job.transactional_step("first", write)
+    job.set_progress("half")
+    try:
+        approval = await job.wait_for("approved")
+    except Exception:
+        approval = "swallowed"
+    await job.sleep("nap", timedelta(0))
+    return [first, approval, await job.step("last", lambda: job.attempt)]
 
 
 def effects(conn):
@@ -66,21 +96,15 @@ def only_run(client, handler):
     return one
 
 
-@pytest.mark.parametrize(
-    "kind", ["threads", "coroutines", pytest.param("processes", marks=pytest.mark.full), "drain"]
-)
-def test_a_job_resumes_after_its_wait(client, database, conn, job_id, caplog, monkeypatch, kind):
-    monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
-
+@pytest.mark.parametrize("kind", ["threads", "coroutines", "drain"])
+def test_a_job_resumes_after_its_wait(client, database, conn, job_id, caplog, kind):
     def work():
         if kind == "drain":
             return [one.outcome for one in run(client, order).runs]
         if kind == "coroutines":
             report = run_async(database, {"q": timed(traced(async_order))})
-        elif kind == "threads":
-            report = Worker(client, {"q": timed(traced(order))}).run(until_idle=True)
         else:
-            report = Worker(client, {"q": order}, processes=1).run(until_idle=True)
+            report = Worker(client, {"q": timed(traced(order))}).run(until_idle=True)
         return ["waiting"] * report.released + ["acked"] * report.acked + ["lost"] * report.lost
 
     assert work() == ["waiting"]
