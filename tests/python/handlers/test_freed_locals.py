@@ -152,12 +152,12 @@ def wait_for_state(file, state):
 def test_an_idle_worker_keeps_no_local_variable(client, mode, handler, tmp_path):
     with mode.running(client):
         for ending in ENDINGS if handler is function else ASYNC_ENDINGS:
+            if ending == "cancel" and mode.in_child:
+                continue  # the worker may kill the child
             attempts = 2 if ending == "replayed step" else 1
             job_id = mode.enqueue(client, handler, str(tmp_path / ending), max_attempts=attempts)
             file = tmp_path / f"{ending} {attempts}"
             if ending == "cancel":
-                if mode.in_child:
-                    continue  # the worker may kill the child
                 wait_for_state(file, "alive")
                 client.cancel(job_id)
             wait_for_state(file, "freed")

@@ -93,6 +93,7 @@ class TestHalfOpen:
         with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work), restoring(proxy):
             trap.wait()
             wait_until(lambda: work.lost, WAIT_TIMEOUT)
+            work.go.set()  # Otherwise the shutdown would wait for a second attempt.
 
     @async_in_lab
     @pytest.mark.usefixtures("no_call_timeout")
