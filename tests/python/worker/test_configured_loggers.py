@@ -50,23 +50,6 @@ def test_a_logger_with_its_own_handler_prints_each_record_once(client, database,
     assert err.count("dead-lettered") == 1
 
 
-@pytest.mark.parametrize("method", ["emit", "handle", "filter"])
-def test_a_record_that_a_handler_skips_is_printed(client, database, tmp_path, method):
-    client.enqueue("q", max_attempts=1)
-    own_handler = f"""
-class Skipping(logging.StreamHandler):
-    def {method}(self, record): return False
-logging.getLogger("pgq_sql").addHandler(Skipping())
-"""
-    (tmp_path / "app.py").write_text(APP.format(disables=False) + own_handler)
-    arguments = ["worker", "app:HANDLERS", "--until-idle"]
-
-    env = os.environ | {"PGQ_DSN": database}
-    _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
-
-    assert err.count("dead-lettered") == 1
-
-
 def test_a_worker_in_an_application_says_so_and_a_drain_does_not(
     client, database, monkeypatch, capsys
 ):

@@ -37,19 +37,14 @@ def _has_no_other_handler(record: logging.LogRecord) -> bool:
 
 
 def _is_not_on_stderr(record: logging.LogRecord) -> bool:
-    """Return False if a log handler of the application has certainly printed the record."""
+    """Return False if a log handler without filters writes the record to stderr.
+
+    That includes one with its own `emit`, because a second copy would show any text that it masks.
+    """
     return not any(
         getattr(one, "stream", None) is sys.stderr and one.level <= record.levelno
         for one in _handlers_below_root(record)
-        if not _may_skip_records(one)
-    )
-
-
-def _may_skip_records(handler: logging.Handler) -> bool:
-    """Return whether a handler has a filter, or methods of its own that can omit a record."""
-    return bool(handler.filters) or any(
-        getattr(type(handler), name) is not getattr(logging.StreamHandler, name)
-        for name in ("handle", "filter", "emit")
+        if not one.filters
     )
 
 
