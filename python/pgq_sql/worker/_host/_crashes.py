@@ -15,12 +15,15 @@ def dump_stack_on_crash(descriptor: int = STDERR) -> None:
     Call this after the application has been imported.
     """
     # On Windows, faulthandler also prints the exceptions that native code goes on to handle.
-    if os.name == "posix" and not faulthandler.is_enabled() and not _may_have_native_handler():
+    if os.name == "posix" and not faulthandler.is_enabled() and not _may_have_handler():
         faulthandler.enable(descriptor, all_threads=False)
 
 
-def _may_have_native_handler() -> bool:
-    """Return whether native code may handle SIGSEGV, as a Java or Go runtime does to continue."""
+def _may_have_handler() -> bool:
+    """Return whether the process may survive a signal that `faulthandler` reports as fatal.
+
+    A Java or Go runtime handles SIGSEGV, and some applications stop gracefully at SIGABRT.
+    """
     try:
         import ctypes
 
@@ -29,4 +32,5 @@ def _may_have_native_handler() -> bool:
         get_handler = prototype(("PyOS_getsig", ctypes.pythonapi))
     except (ImportError, AttributeError):  # this build of Python cannot call its own C API
         return True
-    return get_handler(signal.SIGSEGV) is not None
+    fatal = signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL
+    return any(get_handler(number) is not None for number in fatal)
