@@ -70,7 +70,7 @@ def hiding_password(dsn: str) -> Iterator[None]:
         yield
     except (psycopg.Error, UnicodeError) as error:
         try:
-            mistake = _misplaced_password(parse_dsn(dsn))
+            mistake = _misplaced_password(parse_dsn(dsn), error)
         except (psycopg.ProgrammingError, UnicodeError) as malformed:
             # A connection class with a syntax of its own fails for other reasons.
             mistake = _syntax_mistake(dsn) if type(error) is type(malformed) else None
@@ -94,15 +94,13 @@ def _replace_message(error: Exception, message: str) -> None:
     error.args = (error.encoding, error.object, error.start, error.end, error.reason)
 
 
-def _misplaced_password(given: Mapping[str, str]) -> str | None:
+def _misplaced_password(given: Mapping[str, str], error: Exception) -> str | None:
     """Describe a setting that seems to hold a part of the password, if there is one."""
     host = given.get("host", "")
     # A socket's directory may contain @, and the name of an abstract socket begins with it.
     if "@" in host[1:] and not host.startswith("/"):
         mistake = f"the host contains @. {_ENCODE}"
-    # After a / in a URL's password, libpq takes the real address for a part of the database name.
-    # Callers have converted a URL to settings, so a correct name such as shop@eu looks the same.
-    elif "@" in given.get("dbname", ""):
+    elif _has_address_in_dbname(given, error):
         mistake = f"the database name contains @. {_ENCODE}"
     elif names := [n for n, v in given.items() if has_password(v) and not _SECRET_NAME.search(n)]:
         mistake = (
@@ -114,6 +112,23 @@ def _misplaced_password(given: Mapping[str, str]) -> str | None:
     else:
         return None
     return f"connection failed (the cause is omitted, as it could show the password): {mistake}"
+
+
+def _has_address_in_dbname(given: Mapping[str, str], error: Exception) -> bool:
+    """After a / in a URL's password, libpq takes the real address for a part of the database name.
+
+    Callers have converted a URL to settings, so only these tell it from a name such as shop@eu.
+    """
+    _, at, address = given.get("dbname", "").partition("@")
+    if not at:
+        return False
+    if "/" in address or ":" in address:
+        return True
+    # Such a URL has no user, or else its host is a part of the password. psycopg sets `pgconn`
+    # only after it has resolved the host, in which it also succeeds for a bare number.
+    host = given.get("host", "")
+    host_exists = host and not host.isdigit() and getattr(error, "pgconn", None)
+    return not (host_exists and "user" in given)
 
 
 def _syntax_mistake(text: str) -> str:

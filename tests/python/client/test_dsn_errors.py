@@ -194,6 +194,17 @@ def test_the_hint_for_an_engine_keeps_all_hosts():
     assert conninfo_to_dict(dsn) == {"host": "a,b", "port": "5432,5433"}
 
 
+def test_an_unusual_database_name_keeps_the_cause(database):
+    with pytest.raises(psycopg.OperationalError, match='"shop@eu" does not exist'):
+        Client(make_conninfo(database, dbname="shop@eu")).check()
+
+
+@pytest.mark.parametrize("rest", [f"1/{MARK}@db", f"a@b/{MARK}@db/shop", f"a@b/{MARK}@db:5432"])
+def test_a_host_that_exists_does_not_reveal_the_password(no_hosts, tmp_path, rest):
+    with pytest.raises(psycopg.OperationalError, match="the database name contains @"):
+        Client(f"postgresql://app:{rest}?host={quote(str(tmp_path))}").check()
+
+
 def test_an_unusual_database_name_still_connects(database, admin):
     name = conninfo_to_dict(database)["dbname"] + "@a"
     admin.execute(f'create database "{name}" template template0')
