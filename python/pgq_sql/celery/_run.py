@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
@@ -12,6 +13,7 @@ import psycopg
 from .. import DeadLetter, RunningJob, Snooze
 from ..worker._internal import (
     RecordedRetry,
+    Unstorable,
     context_of,
     describe,
     encoding_problem,
@@ -44,7 +46,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
         job._state.convert_ack_result = partial(_encode_result, task, job, saved)
-        job._state.convert_framework_result = partial(_encode_for_atomic_ack, task, job, saved)
+        job._state.convert_framework_result = partial(_encode_for_atomic_ack, job)
     encoded: object = None
 
     def keep_result(value: object) -> None:
@@ -116,12 +118,14 @@ def _report(saved: Saved, state: str, meta: object) -> None:
     saved.report(_stored.encode_report(state, meta))
 
 
-def _encode_for_atomic_ack(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> object:
-    """Like `_encode_result`, but no result keeps the task's transaction from committing."""
-    try:
-        return _encode_result(task, job, saved, value)
-    except Exception:
-        return {"result": value}  # the worker drops it, unless the client's `dumps` accepts it
+def _encode_for_atomic_ack(job: RunningJob, value: object) -> object:
+    """Return the result to store. No value keeps the task's transaction from committing."""
+    convert = job._state.convert_result
+    plain = convert(value) if convert else value
+    if isinstance(plain, Unstorable):
+        with suppress(Exception):  # the worker then drops the result, and logs the cause
+            return _json.encode({"result": value})  # only this form can hold a decimal or a date
+    return plain  # released programs read the plain value, in SQL or with `client.wait`
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:

@@ -151,7 +151,7 @@ from datetime import date
 from decimal import Decimal
 from pgq_sql.celery import shared_task
 
-STORED = [{"result": "ok"}, {"dropped": 0}, {"ignored": True}, [Decimal(1), date.max], None]
+STORED = [{"result": "ok", "n": 3}, {"dropped": 0}, "ok", [Decimal(1), date.max], None]
 
 @shared_task
 @atomic_ack
@@ -163,7 +163,6 @@ def give(index):
 RUN_CELERY = """
 from django.conf import settings
 from django.db import connection
-from pgq_sql import ResultNotKept
 from pgq_sql.django import client, tasks
 from pgq_sql.testing import drain
 from shop.tasks import STORED, give
@@ -174,7 +173,7 @@ for run in lambda: tasks.worker(processes=1).run(until_idle=True), lambda: drain
     assert run().acked == 7
     assert [one.get(0) for one in stored] == STORED
     assert (unsupported.state, unsupported.result) == ("SUCCESS", None)
-    assert isinstance(large.result, ResultNotKept)
+    assert (large.state, large.result) == ("SUCCESS", None)
 """
 
 

@@ -150,7 +150,7 @@ def test_a_celery_handle_reads_the_result(client, caplog):
 
 
 @pytest.mark.parametrize("value", ["x", {"a": 1}, [1], {"result": "ok", "n": 3}, {"dropped": 0}])
-def test_a_celery_handle_reads_a_plain_result_of_an_earlier_atomic_ack(client, value):
+def test_a_celery_handle_reads_a_plain_result_as_atomic_ack_stores_it(client, value):
     @App(Tasks(client)).task(queue="q")
     def total(): ...
 
