@@ -1,7 +1,7 @@
--- Installs release 0008 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0009 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0008 or a later release.
+-- setting. It does nothing if the schema is already at 0009 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -301,9 +301,10 @@ set local pgq_install.added_functions = '{
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
 "_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
-"_commit_check_interval()", "_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
-"_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
-"_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
+"_commit_check_interval()", "_complete_request(queue,job_request)",
+"_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
+"_copy_errors(bigint,bigint)", "_count_deaths(text,bigint,timestamp with time zone)",
+"_count_declined_lock()", "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
 "_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
 "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
@@ -418,7 +419,8 @@ set local pgq_install.added_functions = '{
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
 "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
-"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)", "_last_lane(bigint)",
+"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
+"_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
@@ -447,8 +449,9 @@ set local pgq_install.added_functions = '{
 "_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
 "_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
 "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
-"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -556,8 +559,9 @@ set local pgq_install.added_functions = '{
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
 "_slice_size()", "_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
-"_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
-"_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
+"_slowly_failing_jobs(timestamp with time zone)", "_snapshot_findings()", "_sort_batch(bigint[])",
+"_spend_budget(text,bigint,bigint)", "_spend_locks(integer)",
+"_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
@@ -884,7 +888,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0008';
+set local pgq_install.target = '0009';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -2489,7 +2493,7 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'Hash longer keys.';
+        hint = case dedup_key when '' then 'For no key, pass null.' else 'Hash longer keys.' end;
   end if;
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;
@@ -2569,7 +2573,8 @@ begin
       using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'Hash longer keys.';
+        hint = case group_key
+          when '' then 'A job without a group has a null key.' else 'Hash longer keys.' end;
   end if;
 end
 $$;
@@ -2924,7 +2929,13 @@ begin
       using errcode = 'JQ005',
         column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
-        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
+        hint = coalesce(_setting_hint(key), (
+          select format(
+            'Check its spelling and the version of the schema.'
+              ' Options of jobs: %s. Options of queues: %s.',
+            string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
+            string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
+          from _option_keys() o));
   end if;
 end
 $$;
@@ -7309,7 +7320,9 @@ begin
   end if;
 
   if payloads is null then
-    raise exception 'payloads must not be null' using errcode = '22023';
+    raise exception 'payloads must not be null'
+      using errcode = '22023',
+        hint = 'array_agg returns null for no rows. array(select ...) returns an empty array.';
   end if;
   if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
     or array_ndims(payloads) <> 1
@@ -9022,6 +9035,8 @@ set search_path from current
 as $$
 declare
   clock constant timestamptz := _now();
+  -- Ticks fire slightly early, and a small correction of the clock needs no action.
+  soon constant timestamptz := clock + interval '1 minute';
 begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
@@ -9073,6 +9088,32 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
+
+  return query
+  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
+    format('application "%s" pruned it, and a worker that declares it was refused at %s',
+      m.application, m.refused_at),
+    'Restart one worker of the application. Its schedules are no longer refused.'
+  from _missing_schedules(clock) m;
+
+  return query
+  select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
+    format('no tick fires until %s', s.tick_at),
+    'Check the server''s clock, which was probably set back. Ticks that fired early can fire '
+      'again if you continue from the current time. To do so, as the owner of the schema, run: '
+      || format(
+        'update %I.schedules set %s = (true, null, null) where name = %L; ',
+        current_schema(), '(paused, last_run_at, last_skip_at)', s.name)
+      || format('select %I.resume_schedule(%L);', current_schema(), s.name)
+  from schedule s
+  -- CASE computes a tick only for schedules that may be ahead.
+  where case
+    when s.paused or s.tick_at <= soon then false
+    -- A tick that misfire_window drops advances the schedule without recording a time.
+    when greatest(s.last_run_at, s.last_skip_at, s.changed_at) > soon
+      or s.misfire_window is not null
+      then s.tick_at > _next_tick(s.times, s.every, s.timezone, soon)
+  end;
 end
 $$;
 
@@ -11843,7 +11884,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0008';
+  return '0009';
 end
 $$;
 
@@ -21604,6 +21645,7 @@ begin
   if not refused then
     perform _record_declaration(
       list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _confirm_pruning(list, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -26799,7 +26841,8 @@ begin
     format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
       g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
     'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
-      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+      'or pause the group with pause_group and then cancel its jobs. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
@@ -26816,6 +26859,23 @@ begin
   from queue q, _long_running_jobs(q.id, clock) r
   where q.current
   order by q.name, r.task;
+
+  return query
+  select 'warning', 'failing jobs hold slots', format('queue "%s"', f.queue),
+    concat(
+      format('%s or more jobs have failed %s or more times, such as job %s; attempts take up to %s',
+        cardinality(f.ids), f.failures, f.ids[1], date_trunc('second', f.run_time)),
+      '; task "' || f.task || '"'),
+    'To free the slots, pause the queue, suspend the jobs when their attempts have ended, and '
+      'resume the queue. Resume the jobs after you have fixed the cause. '
+      || _listing_hint(jsonb_build_object('queue', f.queue, 'ids', f.ids[1:100]))
+  from (
+    select j.queue, j.task, array_agg(j.job_id order by j.job_id) as ids,
+      min(j.failures) as failures, max(j.run_time) as run_time
+    from _slowly_failing_jobs(clock) j
+    group by j.queue, j.task
+  ) f
+  order by f.queue collate "C", f.task;
 
   return query
   select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
@@ -27430,12 +27490,16 @@ begin
   return query
   with skipping as materialized (
     select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  ), failing as materialized (
+    select f.queue, max(f.duration) as duration from _slowly_failing_jobs(clock) f group by f.queue
   )
   select q.name collate "default", k.kind, coalesce(k.duration, '0')
   from queue q
   left join skipping s on s.queue = q.name collate "C"
+  left join failing f on f.queue = q.name collate "C"
   cross join lateral (
     values
+      ('failing', f.duration),
       ('group', (
         select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
@@ -32176,6 +32240,7 @@ begin
     '_column_write_privileges()',
     '_commit_check_interval()',
     '_complete_request(queue,job_request)',
+    '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_copy_errors(bigint,bigint)',
     '_count_by_error(jsonb,integer)',
     '_count_deaths(text,bigint,timestamp with time zone)',
@@ -32488,6 +32553,7 @@ begin
     '_lane_sample_size()',
     '_lane_sweep_is_due(mark,timestamp with time zone)',
     '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
@@ -32570,6 +32636,7 @@ begin
     'eger,text[])',
     '_misfire_window(text,interval)',
     '_missing_follow_up_queues(integer)',
+    '_missing_schedules(timestamp with time zone)',
     '_move_group_cursor(bigint,bigint,text)',
     '_move_to_dead(bigint[],text,text[],bigint[])',
     '_must_wait(bigint,text)',
@@ -32831,6 +32898,7 @@ begin
     '_slot_holders(bigint,text,timestamp with time zone)',
     '_slot_item(bigint,text)',
     '_slot_key(bigint,timestamp with time zone)',
+    '_slowly_failing_jobs(timestamp with time zone)',
     '_snapshot_findings()',
     '_sort_batch(bigint[])',
     '_spend_budget(text,bigint,bigint)',
@@ -33898,6 +33966,203 @@ begin
   return exists (
     select from _open_waits(job_id) w
     where w.deadline is null and _is_due_by_wait(run_at, w.created_at, null));
+end
+$$;
+
+create or replace function _confirm_pruning(
+  list schedule_declaration,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  update schedule_owner o set changed_at = clock
+  where o.state = 'pruned' and o.changed_at < clock
+    and _is_same_application(list, o.application, o.queues)
+    and not exists (select from schedule s where s.name = o.schedule)
+    and exists (
+      select from schedule_declaration d
+      where d.application = o.application and o.schedule = any (d.schedules)
+        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
+        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
+        -- Under a shared name, a list without a common schedule belongs to another service.
+        and (not name_is_shared or d.schedules && list.schedules));
+end
+$$;
+
+create or replace function _last_failed_run(j job, clock timestamptz)
+returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
+language sql
+stable
+as $$
+  select failure.previous, failure.latest, coalesce(
+    (select failure.latest - s.started_at
+      from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
+      where s.started_at >= failure.previous and s.started_at < failure.latest
+        -- Workers may have claimed and released a due job since the failure. A scheduled job has
+        -- another token only if that run was snoozed, or a later one was.
+        and (s.token = j.token or j.run_at <= clock)
+      order by s.token desc
+      limit 1),
+    (select least(
+        _seconds(max(m.seconds)),
+        failure.latest - failure.previous,
+        -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
+        -- a missing start proves nothing, because a sweep may have deleted it.
+        case when j.lease_until is null then coalesce(j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)) end)
+      -- A report can arrive in the next minute. Until it does, the previous failure stands in.
+      from (
+        values (failure.previous), (failure.previous + interval '1 minute'),
+          (failure.latest), (failure.latest + interval '1 minute')
+      ) report (sent_at)
+      cross join lateral (
+        select greatest(
+          -- The mean of the failed runs, if every other run took as long as the longest one.
+          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
+          -- Quick successes make that bound useless. The longest run then counts as this job's if
+          -- its current attempt is long, and has taken twice the highest possible mean of those.
+          (select x.max_run_seconds from _attempt_start(j) s
+            where x.completed > 0 and clock - s.started_at
+              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
+          0) as seconds
+        from task_minute x
+        where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
+          and x.queue_id = _queue_of(j.lane_id)
+          and x.task = _tracked_task(j.headers -> 'task') collate "C"
+          and x.failed > 0
+        offset 0
+      ) m
+      having count(*) > 0))
+  from (
+    select min(e.failed_at) as previous, max(e.failed_at) as latest
+    from (
+      select x.failed_at from job_error x where x.job_id = j.id order by x.number desc limit 2
+    ) e
+    having count(e.failed_at) = 2
+  ) failure
+  offset 0
+$$;
+
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  -- A named application passes no queues, so its remaining schedules supply them.
+  cross join lateral (
+    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
+  ) known (queues)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    -- Of the workers that started since the rollout began, only later ones are still running.
+    and least(o.changed_at + report_delay, d.refused_at) < (
+      select min(w.first_seen_at) from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
+        and (known.queues is null
+          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
+  group by o.schedule, o.application;
+end
+$$;
+
+create or replace function _slowly_failing_jobs(clock timestamptz)
+returns table (
+  queue text,
+  task text,
+  job_id bigint,
+  failures integer,
+  run_time interval,
+  duration interval
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_errors constant integer := 5000;
+  errors bigint;
+  candidates bigint[];
+begin
+  -- The error histories lead to a retry even if it waits in the middle of a backlog. Their index
+  -- rules out the many jobs that have failed only once or twice.
+  select count(*), array_agg(distinct e.job_id) filter (where e.number >= _failure_threshold())
+  into errors, candidates
+  from (
+    select x.job_id, x.number from job_error x
+    order by x.job_id desc, x.number desc limit max_errors
+  ) e;
+
+  -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
+  if errors = max_errors then
+    candidates := candidates || array(
+      select j.id
+      from queue q
+      cross join _queue_lanes(q.id, clock) l
+      cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+      cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+      where q.current and _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold());
+  end if;
+
+  return query
+  with slow as materialized (
+    select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
+      j.lease_until is not null as has_lease, counted.failures, last_run.run_time
+    from job j
+    cross join lateral (
+      select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      offset 0
+    ) counted (failures)
+    cross join lateral (
+      select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
+      offset 0
+    ) last_run
+    where j.id = any (candidates)
+      -- A suspended or parked job cannot take a slot.
+      and j.run_at < 'infinity'
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      and (last_run.run_time >= interval '1 minute'
+        -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        -- A release moves run_at, so the wait before the attempt counts as well as the one after.
+        or last_run.run_time >= interval '1 second'
+          and (j.run_at <= last_run.failed_at + last_run.run_time
+            or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
+  )
+  select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
+    clock - (
+      -- The history can begin with failures from before a redrive.
+      select min(e.failed_at)
+      from (
+        select x.failed_at from job_error x where x.job_id = s.id
+        order by x.number desc limit s.failures
+      ) e)
+  from slow s
+  cross join lateral (
+    select v.name from queue v
+    where v.id = _queue_of(s.lane_id) and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  -- A job can have reached a sleep or a wait since it failed.
+  where s.has_lease or _substate(s.id, clock) = 'retrying';
 end
 $$;
 
@@ -35169,6 +35434,10 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
+
+To enqueue a job for each row of a query, write `select count(pgq_sql.enqueue(...)) from t`. Without
+`count`, the function runs only for the rows that the driver fetches. Do not write
+`select (pgq_sql.enqueue(...)).*`, which calls it once per result column and adds two jobs.
 
 Arguments:
   queue: The name of the queue.
@@ -37120,7 +37389,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0008
+  -- 0009
 $comment$;
 
 comment on function shard_number is $comment$
@@ -37733,7 +38002,8 @@ Errors: JQ001, 22023; 25001 above READ COMMITTED.
 
 Example:
   select pgq_sql.create_queue('events');
-  select pgq_sql.enqueue('events', group_key => key) from unnest(array['ada', 'bob', 'ada']) key;
+  select count(pgq_sql.enqueue('events', group_key => key))
+  from unnest(array['ada', 'bob', 'ada']) key;
   select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
   -- {ada,ada}
 $comment$;
@@ -38874,7 +39144,8 @@ comment on column schedule_declaration.schedules is 'Names of the schedules.';
 comment on column schedule_owner.application is 'Name of the application.';
 
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
+  '_confirm_pruning advances that time during the rollout.';
 
 comment on column schedule_owner.digest is 'Hash of the declared definition.';
 
@@ -38909,7 +39180,7 @@ comment on function _count_deaths is 'Private: adds to the number of jobs that h
 
 comment on function _dead_member is 'Private: finds a dead member of a tree. stored_id is job_id for a dead job, and otherwise the id of the job''s dead letter.';
 
-comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
+comment on function _due_before_wait is 'Private: returns the run time that a job would have if its handler were not waiting.';
 
 comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
 
@@ -39164,7 +39435,7 @@ Arguments:
 Errors: JQ001, 22023.
 
 Example:
-  select pgq_sql.enqueue('emails', group_key => 'acme') from generate_series(1, 3);
+  select count(pgq_sql.enqueue('emails', group_key => 'acme')) from generate_series(1, 3);
   select pgq_sql.pause_group('emails', 'acme');
   select group_key, jobs, reason from pgq_sql.largest_groups('emails');
   -- acme | 3 | group paused
@@ -39462,7 +39733,7 @@ comment on function _running_jobs is 'Private: returns the running jobs among th
 
 comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
 
-comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold slots, and schedules that skip their ticks.';
 
 comment on function _step_failure_value is 'Private: returns what a handler learns of a step''s final failure.';
 
@@ -39633,6 +39904,7 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
 * `group`: `backlog behind group`. The time for which the first job has been due.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
@@ -40331,13 +40603,21 @@ comment on function _step_findings is 'Private: returns doctor''s findings about
 
 comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
 
+comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+
+comment on function _last_failed_run is 'Private: returns the times of a job''s last two failures, and for how long the last failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.';
+
+comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
+
+comment on function _slowly_failing_jobs is 'Private: returns the running and retrying jobs that keep failing after long attempts. run_time is that of the last failed attempt, and duration is the time since the first.';
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0008');
+insert into alembic_version (version_num) values ('0009');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -40349,7 +40629,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0008' then
+elsif replace(installed, 'base', '0000') < '0009' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
