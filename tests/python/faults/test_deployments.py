@@ -26,6 +26,7 @@ def handle(job):
     if job.payload == "kill":
         time.sleep(0.5)
         os.kill(os.getpid(), signal.SIGKILL)
+    Path(f"started-{job.attempt}-{job.job_id}").touch()
     deadline = time.monotonic() + job.payload
     while time.monotonic() < deadline and not Path("finish").exists():
         time.sleep(0.1)
@@ -53,6 +54,9 @@ class Fleet:
 
     def count(self, source):
         return column(self.conn, f"select count(*) from {source}")[0]
+
+    def started(self, attempt):
+        return len(list(self.folder.glob(f"started-{attempt}-*")))
 
     def supervise_until(self, condition):
         """Replace the workers that have ended, as a supervisor does, until the condition holds."""
@@ -112,7 +116,8 @@ def test_deployments_cost_only_attempts(fleet, client):
         f"{HELD} and (j.job_id, j.token) in (select job_id, token from pgq_sql.stopping_lease)"
     )
     for attempt in range(1, DEPLOYMENTS + 1):
-        fleet.supervise_until(lambda n=attempt: fleet.count(f"{HELD} and attempt = {n}") == JOBS)
+        # A stopping worker would release a job that it has claimed but not started.
+        fleet.supervise_until(lambda n=attempt: fleet.started(n) == JOBS)
         for process in fleet.processes:
             process.terminate()
         wait_until(lambda: fleet.count(announced) == JOBS, TIMEOUT)

@@ -45,7 +45,9 @@ def opened(before):
 @pytest.fixture
 def queue(database, conn):
     """The URI of a database with 20 jobs in queue "q", ready to run."""
-    conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '1 min')")
+    conn.execute(
+        "select pgq_sql.create_queue('q', visibility_timeout => '1 min', retry_delay => '1 hour')"
+    )
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('1'::jsonb, array[20]))")
     return database
 
