@@ -14,6 +14,7 @@ COMMITS = {
     "0006": "777f113e",
     "0007": "00b99c3a",
     "0008": "a9157903",
+    "0009": "f4e81225",
 }
 """The commit of the package that introduced each frozen schema release."""
 
