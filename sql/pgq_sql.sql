@@ -234,8 +234,8 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
-"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_advice_state()", "_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()",
+"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
@@ -324,7 +324,7 @@ set local pgq_install.added_functions = '{
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
 "_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
 "_earlier_version(text,text[],text[])", "_empty_legacy_tables()", "_end_of_waits(bigint,text[])",
-"_end_wait(bigint,text,text,text)",
+"_end_wait(bigint,text,text,text)", "_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -463,7 +463,7 @@ set local pgq_install.added_functions = '{
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
 "_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
 "_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean,boolean)",
-"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_now()",
+"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
@@ -476,6 +476,7 @@ set local pgq_install.added_functions = '{
 "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
+"_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
 "_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
@@ -547,8 +548,8 @@ set local pgq_install.added_functions = '{
 "_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
 "_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
 "_search_state_index(jsonb,integer)", "_seconds(double precision)",
-"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_budget(jsonb)",
-"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
+"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
 "_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
 "_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
 "_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
@@ -674,7 +675,7 @@ set local pgq_install.added_functions = '{
 "stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
 "sweep_queue(text,integer)", "task_stats(text,interval,integer)", "test_routing(text)",
 "unblock_group(text,text)", "unlimited()", "unschedule(text)", "unsubscribe(text,text)",
-"wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
+"wait_advice()", "wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
 "wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)",
 "wait_for_children(bigint,bigint,text)"}';
 
@@ -3757,6 +3758,7 @@ as $$
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
       ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
@@ -4026,6 +4028,7 @@ begin
     '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
     '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
     '_advance_watermarks(bigint)',
+    '_advice_state()',
     '_ailing_schedules()',
     '_align_window(bigint,interval,interval)',
     '_all_lanes()',
@@ -4242,6 +4245,7 @@ begin
     '_empty_legacy_tables()',
     '_end_of_waits(bigint,text[])',
     '_end_wait(bigint,text,text,text)',
+    '_ended_transactions()',
     '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
     '_enqueue_each(queue,job_request[],text[])',
     '_enqueue_follow_up(job,text,text)',
@@ -4613,6 +4617,7 @@ begin
     '_notify_of_jobs(bigint,boolean,boolean)',
     '_notify_queue_change(queue,boolean)',
     '_notify_running(bigint[])',
+    '_notify_waiters()',
     '_now()',
     '_obtain_external_id(bigint,text,bigint[])',
     '_old_xid_age(timestamp with time zone)',
@@ -4650,6 +4655,8 @@ begin
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
     '_poll_queues(text[],boolean)',
+    '_polling_lock_key(timestamp with time zone)',
+    '_polling_period_end(timestamp with time zone)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -4809,6 +4816,7 @@ begin
     '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
     '_select_queues_to_sweep(integer)',
     '_serves_queue(text[],text)',
+    '_set_advice_state(jsonb)',
     '_set_budget(jsonb)',
     '_set_deferred_link_flags(bigint[])',
     '_set_deferred_maintenance(boolean)',
@@ -5138,6 +5146,7 @@ begin
     'unlimited()',
     'unschedule(text)',
     'unsubscribe(text,text)',
+    'wait_advice()',
     'wait_begin(text)',
     'wait_end(text)',
     'wait_for(bigint,bigint,text,interval,text)',
@@ -7963,6 +7972,33 @@ end
 $$;
 
 comment on function _notify_running is 'Private: tells workers which running jobs the caller is about to end.';
+
+-- _notify_waiters: returns the number of sessions, in all databases, that wait for the lock of
+-- NOTIFY.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A transaction that has notified locks "database 0" until its commit is durable.
+create or replace function _notify_waiters()
+returns integer
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return (
+    select count(*)::integer from pg_catalog.pg_locks l
+    where l.locktype = 'object'
+      and l.classid = 'pg_catalog.pg_database'::regclass
+      and l.objid = 0
+      and not l.granted);
+exception when insufficient_privilege then
+  -- An administrator has revoked the access to pg_locks.
+  return 0;
+end
+$$;
+
+comment on function _notify_waiters is 'Private: returns the number of sessions, in all databases, that wait for the lock of NOTIFY.';
 
 -- _no_idle_consumer: returns true only if no consumer of the queue is idle.
 --
@@ -43442,6 +43478,40 @@ $$;
 
 comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
+-- _advice_state: returns what the session's earlier calls of wait_advice have observed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Times are in seconds since 1970. All columns are null before the first call.
+--         * asked_at: the last call;
+--         * polled_until: when the last advice to poll expired;
+--         * waited: the total wait for the lock of NOTIFY since a call last found no waiter;
+--         * counted_at, counted: the start of the current measurement of _ended_transactions;
+--         * held_key: the polling lock, if the session holds it;
+--         * contended_rate: the transactions per second before the session took that lock.
+create or replace function _advice_state()
+returns table (
+  asked_at numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  contended_rate numeric
+)
+language sql
+stable
+set search_path from current
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, polled_until numeric, waited numeric, counted_at numeric, counted bigint,
+    held_key bigint, contended_rate numeric)
+$$;
+
+comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
 -- _awaits_commit: returns whether a queue may get jobs from a commit that sends no notification.
 --
 -- Locks:  as _no_open_producer.
@@ -43483,6 +43553,19 @@ immutable
 return interval '500 ms';
 
 comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
+
+-- _ended_transactions: returns a number that grows by about one for each writing transaction that
+-- ends on the server.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _ended_transactions()
+returns bigint
+language sql
+stable
+return pg_snapshot_xmax(pg_current_snapshot())::text::bigint;
+
+comment on function _ended_transactions is 'Private: returns a number that grows by about one for each writing transaction that ends on the server.';
 
 -- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
 --
@@ -43755,6 +43838,31 @@ $$;
 
 comment on function _poll_queues is 'Private: finds the queues that match names or patterns, and when each next needs a claim.';
 
+-- _polling_period_end: returns the next full or half minute, at which all consumers that poll
+-- because of contention try notifications again.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _polling_period_end(clock timestamptz)
+returns timestamptz
+language sql
+stable
+return date_bin('30 s', clock, 'epoch') + interval '30 s';
+
+comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
+
+-- _set_advice_state: stores a row of _advice_state for the session's next call of wait_advice.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_advice_state(state jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('advice'), state::text, false);
+
+comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
 -- Locks:  as _has_late_jobs.
@@ -43945,6 +44053,123 @@ Example:
   -- 1 | emails | 00:00:00
 $comment$;
 
+-- wait_advice: tells an idle consumer to poll instead of listening while commits wait for the lock
+-- of NOTIFY.
+--
+-- Locks:  tries the polling lock exclusively, and keeps it until a later call or the session's end.
+-- Raises: nothing.
+-- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
+--         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
+--         Polling removes the waiters, so their absence cannot end it. It ends when the server's
+--         transactions have become much rarer, or else with the period.
+create or replace function wait_advice()
+returns table (poll_ms integer, valid_ms integer)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  -- Times are in seconds.
+  sample_pause constant numeric := 0.05;
+  polling_pause constant numeric := 0.5;
+  quiet_pause constant numeric := 1;
+  max_total_wait constant numeric := 1;
+  waiters_after_polling constant integer := 4;
+
+  clock constant timestamptz := _now();
+  asked_at constant numeric := extract(epoch from clock);
+  polling_key constant bigint := _polling_lock_key(clock);
+  state record;
+  rate numeric;
+  waiters integer;
+  is_first_sample boolean;
+  has_just_polled boolean;
+  should_poll boolean;
+  pause numeric;
+begin
+  select * into state from _advice_state();
+  rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  -- 1. End the polling that this session has begun.
+  if state.held_key <> polling_key
+    or (asked_at >= state.counted_at + polling_pause and rate < state.contended_rate / 2)
+  then
+    perform pg_advisory_unlock(state.held_key);
+    state.held_key := null;
+    state.contended_rate := null;
+  end if;
+  should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
+
+  -- 2. Look for contention.
+  if not should_poll then
+    waiters := _notify_waiters();
+    is_first_sample := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
+    state.waited := case
+      when waiters = 0 then null
+      -- One sample does not show that the wait lasts.
+      when state.waited is null or is_first_sample then 0
+      else state.waited + waiters * least(asked_at - state.asked_at, sample_pause) end;
+
+    -- Just after polling, the load has probably continued, so one sample is enough.
+    if state.waited >= max_total_wait or (has_just_polled and waiters >= waiters_after_polling) then
+      should_poll := true;
+      if pg_try_advisory_lock(polling_key) then
+        state.held_key := polling_key;
+        state.contended_rate := rate;
+      end if;
+    end if;
+  end if;
+
+  -- 3. Answer.
+  if should_poll then
+    poll_ms := 10;
+    pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
+    state.polled_until := asked_at + pause;
+    state.waited := null;
+  else
+    pause := case
+      when has_just_polled then 0.01
+      -- The first notification after a silence may be the start of a burst.
+      when waiters > 0 or is_first_sample then sample_pause
+      else quiet_pause end;
+  end if;
+  valid_ms := ceil(1000 * pause)::integer;
+
+  -- 4. Begin the next measurement of the rate, unless this one is still needed.
+  if state.waited = 0 and has_just_polled is not true
+    or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
+  then
+    state.counted_at := asked_at;
+    state.counted := _ended_transactions();
+  end if;
+  state.asked_at := asked_at;
+  perform _set_advice_state(to_jsonb(state));
+  return next;
+end
+$$;
+
+comment on function wait_advice is $comment$
+Returns whether an idle consumer should poll instead of listening, so that producers need not wait.
+
+Transactions that notify commit one at a time. This function advises all consumers to poll when
+sessions keep waiting for each other in this way. Call it after a notification, unless less than
+`valid_ms` milliseconds have passed since the previous answer.
+
+* If `poll_ms` is null, call `wait_begin` and wait for notifications as usual.
+* Otherwise call `wait_end`, and sleep at most `poll_ms` milliseconds after an empty claim. Ask
+  again after `valid_ms`, even without a notification.
+
+The function compares the calls of a session, and can keep an advisory lock between them. Call it
+on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
+keeps its notifications.
+
+Example:
+  select poll_ms from pgq_sql.wait_advice();
+  -- null
+$comment$;
+
 -- wait_begin: registers the session as an idle consumer, so that producers notify it.
 --
 -- Locks:  the queue's idle lock in shared mode, until wait_end or the end of the session.
@@ -44073,6 +44298,21 @@ as $$
 $$;
 
 comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
+
+-- _polling_lock_key: returns the key of the advisory lock with which one consumer asks all
+-- consumers of the installation to poll.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The key changes with each period, so the lock of a frozen consumer loses its effect.
+create or replace function _polling_lock_key(clock timestamptz)
+returns bigint
+language sql
+stable
+return hashfloat8extended(
+  date_part('epoch', _polling_period_end(clock)), 'worker_report'::regclass::bigint);
+
+comment on function _polling_lock_key is 'Private: returns the key of the advisory lock with which one consumer asks all consumers of the installation to poll.';
 
 -- _attempt_deadline: records and returns the time at which max_run_time ends the attempt that a
 -- claim is starting, or returns null if there is no limit.

@@ -76,6 +76,7 @@ as $$
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
       ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),

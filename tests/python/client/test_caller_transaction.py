@@ -219,6 +219,7 @@ def call_every_method(call, role, forever):
     record("redrive_queue", "dead", 5)
     record("wait_begin", "q")
     record("wait_end", "q")
+    record("wait_advice")
     record("sweep", 100)
     record("doctor")
     record("find_jobs", {"queue": "q", "payload_has": {SPECIAL: [SPECIAL]}})

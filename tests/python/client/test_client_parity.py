@@ -73,6 +73,7 @@ def test_results_have_the_columns_of_their_function():
     # These methods convert the rows.
     found["import_jobs"] = ("item", "count")
     found["pause_queue_until"] = found["pause_queue"]
+    found["wait_advice"] = ("poll_ms", "valid_ms")
     found["next_runs"] = ("run_at",)
     found["settle_and_claim"] = ("outcome", "ordinal", *fields(Job))
     assert found == {name: function.columns for name, function in FUNCTIONS.items()}

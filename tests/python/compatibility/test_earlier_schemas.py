@@ -308,6 +308,7 @@ FEATURES = {
         "get_retry_state": lambda c: c.get_retry_state(DEAD),
         "poll_queues_expecting_commits": lambda c: c.poll_queues_expecting_commits(["mails"]),
     },
+    "0010": {"wait_advice": lambda c: c.wait_advice(conn=None)[0]},
 }
 
 

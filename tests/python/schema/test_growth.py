@@ -126,6 +126,7 @@ CALLS = {
     "next_run_at": ["next_run_at('q')", "next_run_at('idle')"],
     "claim_delay_ms": ["claim_delay_ms('q')", "claim_delay_ms('idle')"],
     "wait_begin": "wait_begin('idle')",
+    "wait_advice": "wait_advice()",
     "wait_end": "wait_end('idle')",
     "report_worker": "report_worker('w', '{{q}}', counts => '{{\"q\": {{\"completed\": 1}}}}')",
     **{

@@ -397,6 +397,11 @@ class Consuming(BaseClient):
         """Remove the session's registration from `wait_begin`."""
         await self._rows(conn, "wait_end", queue=queue)
 
+    async def wait_advice(self, *, conn: AsyncJoinable) -> tuple[int | None, int]:
+        """Return `(poll_ms, valid_ms)`. Unless `poll_ms` is None, poll instead of listening."""
+        [(poll_ms, valid_ms)] = await self._rows(conn, "wait_advice")
+        return poll_ms, valid_ms
+
     async def claim_delay_ms(
         self, queue: str, max_ms: int = 1000, *, conn: AsyncJoinable | None = None
     ) -> int:

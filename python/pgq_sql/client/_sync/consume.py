@@ -389,6 +389,11 @@ class Consuming(BaseClient):
         """Remove the session's registration from `wait_begin`."""
         self._rows(conn, "wait_end", queue=queue)
 
+    def wait_advice(self, *, conn: Joinable) -> tuple[int | None, int]:
+        """Return `(poll_ms, valid_ms)`. Unless `poll_ms` is None, poll instead of listening."""
+        [(poll_ms, valid_ms)] = self._rows(conn, "wait_advice")
+        return poll_ms, valid_ms
+
     def claim_delay_ms(
         self, queue: str, max_ms: int = 1000, *, conn: Joinable | None = None
     ) -> int:

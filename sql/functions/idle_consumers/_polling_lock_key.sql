@@ -1,0 +1,12 @@
+-- _polling_lock_key: returns the key of the advisory lock with which one consumer asks all
+-- consumers of the installation to poll.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The key changes with each period, so the lock of a frozen consumer loses its effect.
+create or replace function _polling_lock_key(clock timestamptz)
+returns bigint
+language sql
+stable
+return hashfloat8extended(
+  date_part('epoch', _polling_period_end(clock)), 'worker_report'::regclass::bigint);

@@ -1,0 +1,9 @@
+-- _set_advice_state: stores a row of _advice_state for the session's next call of wait_advice.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_advice_state(state jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('advice'), state::text, false);

@@ -1,0 +1,116 @@
+-- wait_advice: tells an idle consumer to poll instead of listening while commits wait for the lock
+-- of NOTIFY.
+--
+-- Locks:  tries the polling lock exclusively, and keeps it until a later call or the session's end.
+-- Raises: nothing.
+-- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
+--         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
+--         Polling removes the waiters, so their absence cannot end it. It ends when the server's
+--         transactions have become much rarer, or else with the period.
+create or replace function wait_advice()
+returns table (poll_ms integer, valid_ms integer)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  -- Times are in seconds.
+  sample_pause constant numeric := 0.05;
+  polling_pause constant numeric := 0.5;
+  quiet_pause constant numeric := 1;
+  max_total_wait constant numeric := 1;
+  waiters_after_polling constant integer := 4;
+
+  clock constant timestamptz := _now();
+  asked_at constant numeric := extract(epoch from clock);
+  polling_key constant bigint := _polling_lock_key(clock);
+  state record;
+  rate numeric;
+  waiters integer;
+  is_first_sample boolean;
+  has_just_polled boolean;
+  should_poll boolean;
+  pause numeric;
+begin
+  select * into state from _advice_state();
+  rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  -- 1. End the polling that this session has begun.
+  if state.held_key <> polling_key
+    or (asked_at >= state.counted_at + polling_pause and rate < state.contended_rate / 2)
+  then
+    perform pg_advisory_unlock(state.held_key);
+    state.held_key := null;
+    state.contended_rate := null;
+  end if;
+  should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
+
+  -- 2. Look for contention.
+  if not should_poll then
+    waiters := _notify_waiters();
+    is_first_sample := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
+    state.waited := case
+      when waiters = 0 then null
+      -- One sample does not show that the wait lasts.
+      when state.waited is null or is_first_sample then 0
+      else state.waited + waiters * least(asked_at - state.asked_at, sample_pause) end;
+
+    -- Just after polling, the load has probably continued, so one sample is enough.
+    if state.waited >= max_total_wait or (has_just_polled and waiters >= waiters_after_polling) then
+      should_poll := true;
+      if pg_try_advisory_lock(polling_key) then
+        state.held_key := polling_key;
+        state.contended_rate := rate;
+      end if;
+    end if;
+  end if;
+
+  -- 3. Answer.
+  if should_poll then
+    poll_ms := 10;
+    pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
+    state.polled_until := asked_at + pause;
+    state.waited := null;
+  else
+    pause := case
+      when has_just_polled then 0.01
+      -- The first notification after a silence may be the start of a burst.
+      when waiters > 0 or is_first_sample then sample_pause
+      else quiet_pause end;
+  end if;
+  valid_ms := ceil(1000 * pause)::integer;
+
+  -- 4. Begin the next measurement of the rate, unless this one is still needed.
+  if state.waited = 0 and has_just_polled is not true
+    or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
+  then
+    state.counted_at := asked_at;
+    state.counted := _ended_transactions();
+  end if;
+  state.asked_at := asked_at;
+  perform _set_advice_state(to_jsonb(state));
+  return next;
+end
+$$;
+
+comment on function wait_advice is $comment$
+Returns whether an idle consumer should poll instead of listening, so that producers need not wait.
+
+Transactions that notify commit one at a time. This function advises all consumers to poll when
+sessions keep waiting for each other in this way. Call it after a notification, unless less than
+`valid_ms` milliseconds have passed since the previous answer.
+
+* If `poll_ms` is null, call `wait_begin` and wait for notifications as usual.
+* Otherwise call `wait_end`, and sleep at most `poll_ms` milliseconds after an empty claim. Ask
+  again after `valid_ms`, even without a notification.
+
+The function compares the calls of a session, and can keep an advisory lock between them. Call it
+on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
+keeps its notifications.
+
+Example:
+  select poll_ms from pgq_sql.wait_advice();
+  -- null
+$comment$;
