@@ -9,14 +9,16 @@ import re
 import sys
 import time
 import traceback
+from fnmatch import fnmatchcase
 from importlib.metadata import version
 from pathlib import Path
 
 from bench.harness import cpu_time, node, task_queues
 from bench.harness.contenders import pgmq_file
+from bench.harness.delays import Delays
 from bench.harness.server import ROOT, Server
 from bench.report import page, results, tables
-from bench.scenarios import SCENARIOS, steps
+from bench.scenarios import SCENARIOS, commits, router, steps
 
 QUICK_SCALE = 0.05
 
@@ -43,37 +45,66 @@ def environment(server: Server, rounds: int) -> str:
         f" ({model[1] if model else platform.machine()}) and {memory:.0f} GiB of memory."
         f" Rounds: {rounds}. Versions: {', '.join(map(' '.join, versions.items()))}."
         f" Settings: {', '.join(map(' '.join, settings.items()))}."
-    )
+    ) + (f" With {server.delays}." if server.delays else "")
 
 
-def main() -> int:
-    """Run the selected scenarios and return the number that failed."""
-    names = [scenario.name for scenario in SCENARIOS]
+def matching(pattern: str) -> list[str]:
+    """Return the names of the scenarios that an argument of --only selects."""
+    if pattern == commits.GROUP:
+        return [each.name for each in commits.SCENARIOS]
+    if names := [each.name for each in SCENARIOS if fnmatchcase(each.name, pattern)]:
+        return names
+    raise argparse.ArgumentTypeError(f"no scenario matches {pattern!r}: see --help")
+
+
+def parse_options() -> argparse.Namespace:
+    """Parse the command line. The attribute `chosen` has the names of the scenarios to run."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
         "--only",
         action="extend",
         nargs="+",
-        choices=names,
+        type=matching,
         metavar="SCENARIO",
-        help=", ".join(each.name + "*" * each.long for each in SCENARIOS),
+        help="names or shell patterns: "
+        + ", ".join(each.name + "*" * each.long for each in SCENARIOS),
     )
     parser.add_argument("--long", action="store_true", help="include the scenarios marked *")
     parser.add_argument("--repeat", type=int, default=3, help="number of rounds (default: 3)")
     parser.add_argument("--quick", action="store_true", help="one short round, into build/bench")
+    parser.add_argument("--seconds", type=int, help="limit the duration of each load of `commits`")
+    Delays.add_options(parser)
     options = parser.parse_args()
     if options.repeat < 1:
         parser.error(f"--repeat must be at least 1, not {options.repeat}")
-    root, scale, repeat = ROOT, 1.0, options.repeat
-    if options.quick:
-        root, scale, repeat = ROOT / "build/bench", QUICK_SCALE, 1
-    chosen = options.only or [each.name for each in SCENARIOS if options.long or not each.long]
+    defaults = [each.name for each in SCENARIOS if options.long or not each.long]
+    options.chosen = {name for names in options.only or [defaults] for name in names}
+    if options.seconds is not None:
+        if not options.chosen <= set(matching(commits.GROUP)):
+            parser.error(f"--seconds applies only to the scenarios of `{commits.GROUP}`")
+        if not commits.SHORTEST <= options.seconds <= commits.LONGEST:
+            parser.error(f"--seconds must be from {commits.SHORTEST} to {commits.LONGEST}")
+    own_servers = options.chosen & {each.name for each in (*commits.SCENARIOS, *router.SCENARIOS)}
+    if Delays.of(options) and own_servers:
+        parser.error(f"{min(own_servers)} starts its own servers, so it takes no delays")
+    return options
+
+
+def main() -> int:
+    """Run the selected scenarios and return the number that failed."""
+    options = parse_options()
+    delays = Delays.of(options)
+    # The published page does not describe such runs.
+    root = ROOT / "build/bench" if options.quick or delays else ROOT
+    scale, repeat = (QUICK_SCALE, 1) if options.quick else (1.0, options.repeat)
+    if options.seconds:
+        scale = options.seconds / commits.LONGEST
     failed = []
     run_start = time.monotonic()
-    with Server.temporary() as server:
+    with Server.temporary(delays) as server:
         about = environment(server, repeat)
         print(about, tables.OUTPUT_HEADER, sep="\n")
-        for scenario in (each for each in SCENARIOS if each.name in chosen):
+        for scenario in (each for each in SCENARIOS if each.name in options.chosen):
             start, ticks = time.monotonic(), cpu_time.machine_ticks()
             try:
                 rounds = [scenario.measure(server, scale) for _ in range(repeat)]

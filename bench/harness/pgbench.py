@@ -87,6 +87,26 @@ def command(database: Server, options: str) -> list[str]:
     return [str(database.programs.absolute() / "pgbench"), *options.split(), database.dsn]
 
 
+@contextmanager
+def started(database: Server, options: str, folder: str) -> Iterator[subprocess.Popen[str]]:
+    """Start pgbench in a folder, and wait until it calls a queue or exits."""
+    calling = f"{SESSIONS} and query ~ 'pgq_sql|pgmq|procrastinate' having count(*) > 0".encode()
+    with subprocess.Popen(
+        command(database, options),
+        cwd=folder,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as process:
+        try:
+            with database.connect() as conn:
+                while process.poll() is None and not conn.execute(calling).fetchone():
+                    time.sleep(0.005)
+            yield process
+        finally:
+            process.kill()
+
+
 def stop(process: subprocess.Popen[str], script: str) -> None:
     """End a running or suspended pgbench, and raise an error if its script has failed."""
     # SIGALRM is the timer of --time: pgbench completes its scripts and flushes its log.
@@ -114,24 +134,12 @@ def pgbench(database: Server, load: Load) -> Iterator[Pgbench]:
             conn.execute("vacuum analyze")
         Path(folder, "script").write_text(load.script + "\n")
         options = f"-n -l -M prepared -f script -T 3600 -j 2 -c {load.clients} -Djob_id=0 -Dtoken=0"
-        with subprocess.Popen(
-            command(database, options),
-            cwd=folder,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-        ) as process:
-            try:
-                started = f"{SESSIONS} and query ~ 'pgq_sql|pgmq' having count(*) > 0".encode()
-                while process.poll() is None and not conn.execute(started).fetchone():
-                    time.sleep(0.005)
-                running = Pgbench(load, conn, process, Path(folder))
-                # Each session first compiles the functions and plans their statements.
-                for done in range(1, max(2, load.clients // 2) + 1):
-                    running.run(0.1)
-                    if done >= 2 and running.executions() >= WARM_UP * load.clients:
-                        break
-                running.slices.clear()
-                yield running
-            finally:
-                process.kill()
+        with started(database, options, folder) as process:
+            running = Pgbench(load, conn, process, Path(folder))
+            # Each session first compiles the functions and plans their statements.
+            for done in range(1, max(2, load.clients // 2) + 1):
+                running.run(0.1)
+                if done >= 2 and running.executions() >= WARM_UP * load.clients:
+                    break
+            running.slices.clear()
+            yield running

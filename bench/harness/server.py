@@ -14,9 +14,10 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 import psycopg
-from psycopg.conninfo import conninfo_to_dict
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from bench.harness.cpu_time import parent
+from bench.harness.delays import NO_DELAYS, Delays
 from pgq_sql._local_server._launcher import Cluster, find_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -47,22 +48,38 @@ def wait_until(conn: Connection, query: str, pause: float = 0.001) -> None:
         time.sleep(pause)
 
 
+def temporary_cluster(settings: dict[str, str]) -> Cluster:
+    """Start the newest available server, or that in PGQ_BENCH_BINDIR."""
+    bindir = Path(os.environ.get("PGQ_BENCH_BINDIR") or find_bindir(newest=True))
+    return Cluster(bindir, {"max_connections": CONNECTIONS, **settings})
+
+
 @dataclass(frozen=True)
 class Server:
-    """A running server's superuser URI and its directory of programs."""
+    """A running server's superuser connection string and its directory of programs."""
 
     uri: str
     programs: Path
     name: str = "bench"
     """The database to connect to."""
+    delays: Delays = NO_DELAYS
 
     @classmethod
     @contextmanager
-    def temporary(cls, **settings: str) -> Iterator[Server]:
-        """Start a temporary server: the newest available, or that in PGQ_BENCH_BINDIR."""
-        bindir = Path(os.environ.get("PGQ_BENCH_BINDIR") or find_bindir(newest=True))
-        with Cluster(bindir, {"max_connections": CONNECTIONS, **settings}) as cluster:
-            yield cls(cluster.uri, cluster.bindir)
+    def temporary(cls, delays: Delays = NO_DELAYS, /, **settings: str) -> Iterator[Server]:
+        """Start a temporary server."""
+        with (
+            temporary_cluster(delays.settings | settings) as cluster,
+            cls(cluster.uri, cluster.bindir).behind_relay(delays) as server,
+        ):
+            yield server
+
+    @contextmanager
+    def behind_relay(self, delays: Delays) -> Iterator[Server]:
+        """Yield the same server with delayed round trips."""
+        options = conninfo_to_dict(self.uri)
+        with delays.socket_directory(str(options["host"]), int(str(options["port"]))) as host:
+            yield replace(self, uri=make_conninfo(self.uri, host=host), delays=delays)
 
     @property
     def dsn(self) -> str:

@@ -114,7 +114,7 @@ class TaskQueue:
         self._processes: list[Process] = []
         self.database = None
         if library.on_redis:
-            redis = redis_server.temporary_redis(synced=library.synced_redis)
+            redis = redis_server.temporary_redis(server.delays, synced=library.synced_redis)
             url, self.server_pid = stack.enter_context(redis)
         else:
             schema = (

@@ -45,7 +45,7 @@ def peers(lines: Measured) -> list[str]:
 def output_line(each: Comparison) -> str:
     """Return a line of the benchmark's own output, which includes the target."""
     target = each.row.target
-    return _cells(
+    return cells(
         each.scenario.name,
         each.row.work,
         each.row.against,
@@ -72,16 +72,16 @@ def against_peers(lines: Measured) -> str:
 def _values(lines: Measured, names: list[str]) -> str:
     body = []
     for line, rows in lines.items():
-        cells = {row.peer: number(row.theirs) for row in rows}
-        others = (cells.get(name, "") for name in names)
-        body.append(_cells(f"{line.label} ({unit(rows[0])})", number(rows[0].ours), *others))
-    return _table(["Work"], ["pgq_sql", *names], body)
+        values = {row.peer: number(row.theirs) for row in rows}
+        others = (values.get(name, "") for name in names)
+        body.append(cells(f"{line.label} ({unit(rows[0])})", number(rows[0].ours), *others))
+    return table(["Work"], ["pgq_sql", *names], body)
 
 
 def against_baselines(lines: Measured) -> str:
     """Return a table that compares each case with another use of pgq_sql."""
     body = (
-        _cells(
+        cells(
             line.label,
             line.baseline,
             unit(row),
@@ -90,13 +90,15 @@ def against_baselines(lines: Measured) -> str:
         )
         for line, [row] in lines.items()
     )
-    return _table(["Case", "Compared with", "Unit"], ["Value", "Ratio (range)"], body)
+    return table(["Case", "Compared with", "Unit"], ["Value", "Ratio (range)"], body)
 
 
-def _cells(*cells: str) -> str:
-    return f"| {' | '.join(cells)} |"
+def cells(*values: str) -> str:
+    """Return a line of a table."""
+    return f"| {' | '.join(values)} |"
 
 
-def _table(text_columns: list[str], number_columns: list[str], body: Iterable[str]) -> str:
+def table(text_columns: list[str], number_columns: list[str], body: Iterable[str]) -> str:
+    """Return a table with these headings and lines."""
     rule = "|" + "---|" * len(text_columns) + "---:|" * len(number_columns)
-    return "\n".join([_cells(*text_columns, *number_columns), rule, *body])
+    return "\n".join([cells(*text_columns, *number_columns), rule, *body])

@@ -7,6 +7,7 @@ from bench.scenarios import (
     calls,
     claimers,
     commands,
+    commits,
     cost,
     disk,
     groups,
@@ -29,6 +30,7 @@ from bench.scenarios import (
 )
 
 SCENARIOS = [
+    *commits.SCENARIOS,
     *commands.SCENARIOS,
     *tasks.SCENARIOS,
     *cost.SCENARIOS,

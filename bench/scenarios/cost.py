@@ -18,6 +18,7 @@ from statistics import median
 import psycopg
 
 from bench.harness import cpu_time
+from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server
 from bench.harness.task_queues import (
@@ -92,7 +93,7 @@ class Contender:
         }
 
 
-def _run_minute(minute: Minute, scale: float) -> Round:
+def _run_minute(minute: Minute, scale: float, delays: Delays) -> Round:
     libraries = {
         f"{role}, {case}": library
         for case, library in minute.cases.items()
@@ -109,7 +110,7 @@ def _run_minute(minute: Minute, scale: float) -> Round:
     ]
 
     def start(name: str, own: ExitStack) -> Contender:
-        server = own.enter_context(Server.temporary(autovacuum="off"))
+        server = own.enter_context(Server.temporary(delays, autovacuum="off"))
         monitor = own.enter_context(psycopg.connect(server.uri, autocommit=True))
         warm_up = WARM_UP_SECONDS * scale
         queue = steady.start(own, server, libraries[name], minute.workers, len(times), warm_up)
@@ -130,9 +131,13 @@ def _run_minute(minute: Minute, scale: float) -> Round:
     }
 
 
-def measure(_server: Server, scale: float) -> Round:
+def measure(server: Server, scale: float) -> Round:
     """Return each contender's figures, and the machine's load in each minute."""
-    return {name: value for each in MINUTES for name, value in _run_minute(each, scale).items()}
+    return {
+        name: value
+        for each in MINUTES
+        for name, value in _run_minute(each, scale, server.delays).items()
+    }
 
 
 ROWS = [

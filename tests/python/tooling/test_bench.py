@@ -14,7 +14,7 @@ from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import layout, page, results, tables
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS, commands, cost, steps
+from bench.scenarios import SCENARIOS, commands, commits, cost, steps
 
 
 @pytest.fixture(scope="module")
@@ -80,6 +80,38 @@ def test_readme_leads_with_the_command_that_it_recommends(tmp_path):
     )
 
 
+def test_slow_commits_are_published_with_their_control_and_durations(tmp_path):
+    names = commits.RATE, commits.MEDIAN, commits.P99, commits.SECONDS, commits.OFFERED_SECONDS
+    values = {"pgq_sql": (900, 12, 30, 15, 4), commits.CONTROL: (1000, 11, 20, 6, 4)}
+    figures = {f"{who}, {name}": values[who][n] for who in values for n, name in enumerate(names)}
+    results.save(tmp_path, "commits-10ms-paused", {"environment": "", "rounds": [figures]})
+    results.save(tmp_path, "commits-3ms-procrastinate", {"environment": "", "rounds": [{}]})
+    text, _ = page.render(tmp_path).values()
+    assert "| Paused | 900 (1,000) | 0.90 | 12.0 (11.0) | 30.0 (20.0) | 15 + 4 (6 + 4) |" in text
+    assert re.findall(r"Commits of (\d+) ms", text) == ["10"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setup", commits.SETUPS, ids=lambda setup: setup.name)
+def test_setup_is_measured_with_slow_commits(bench_server, setup):
+    expected = {"pgq_sql", commits.CONTROL}
+    if setup is commits.PEER:
+        expected = {setup.name} & set(task_queues.peer_versions())
+    measured = commits.measure(setup, 3, bench_server, QUICK_SCALE)
+    assert {name.partition(",")[0] for name in measured} == expected
+    assert all(measured.values())
+
+
+@pytest.mark.slow
+def test_lost_or_repeated_receipt_fails_the_run(bench_server):
+    rows = "insert into orders (receipts, attempt) values (1, 1), (0, null), (2, 1), (1, 2)"
+    with (
+        bench_server.database(commits.ORDERS + rows) as database,
+        pytest.raises(RuntimeError, match="3 jobs did not run exactly once"),
+    ):
+        commits.verify_receipts(database)
+
+
 def test_published_ratios_have_two_significant_digits():
     values = (0.004583, 0.0996, 0.6, 0.996, 1.06, 9.96, 34.21, 127, 1549)
     expected = "0.0046 0.10 0.60 1.0 1.1 10 34 130 1,500"
@@ -141,7 +173,11 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.name)
+@pytest.mark.parametrize(
+    "scenario",
+    [each for each in SCENARIOS if each not in commits.SCENARIOS],
+    ids=lambda scenario: scenario.name,
+)
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     monkeypatch.setattr(node, "version", lambda: None)
     expected = {
