@@ -12,8 +12,9 @@ import random
 import subprocess
 import sys
 import time
-from dataclasses import replace
+from dataclasses import asdict, replace
 
+from bench.harness.delays import NO_DELAYS, Delays
 from harness import claim_paths
 from lab import page
 from lab.experiments import EXPERIMENTS
@@ -22,7 +23,7 @@ from lab.records import Record
 from support.postgres.servers import ROOT
 
 ALIASES = {"histories": ["stress"], "models": ["model"], "sequences": ["steps"]}
-COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note")
+COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note", *asdict(NO_DELAYS))
 
 
 def main(argv):
@@ -67,6 +68,10 @@ def build_parser():
         add("--note", default="", help="a remark for the record, such as other load on the host")
         if hasattr(experiment, "MINUTES"):
             add("--minutes", type=float, help="approximate duration (default: %(default)s)")
+        if getattr(experiment, "DELAYS", False):
+            Delays.add_options(command)
+        else:
+            command.set_defaults(**asdict(NO_DELAYS))
         if hasattr(experiment, "add_options"):
             experiment.add_options(add)
     return parser

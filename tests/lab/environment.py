@@ -5,7 +5,9 @@ import re
 import subprocess
 import sys
 from contextlib import ExitStack, closing, contextmanager
+from dataclasses import replace
 
+from bench.harness.delays import NO_DELAYS
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import ROOT, Choice, install
 
@@ -20,12 +22,23 @@ def open_server(pg):
             server.drop_role(server.owner)
 
 
-def private_server(pg):
-    """Starts a server that the experiment may crash."""
+@contextmanager
+def private_server(pg, delays=NO_DELAYS):
+    """Runs a server that the experiment may crash.
+
+    Its `server` has the delay of round trips, also on a standby's port. Its `node` and
+    replication connect directly. A standby inherits the delay of commits.
+    """
     bindir = bindir_for(Choice.of(pg, os.environ))
     if bindir is None:
         raise SystemExit("this experiment needs PostgreSQL's server programs: see --pg")
-    return PrivateServer(bindir, in_memory=False)
+    with PrivateServer(bindir, in_memory=False) as private:
+        for name, value in delays.settings.items():
+            private.node.set(f"alter system set {name} = {value}")
+        direct = private.server
+        with delays.socket_directory(direct.host, direct.port, direct.port + 1) as host:
+            private.server = replace(direct, host=host)
+            yield private
 
 
 @contextmanager

@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from bench.harness.delays import Delays
 from support.postgres.servers import ROOT
 
 RESULTS = Path(__file__).parent / "results"
@@ -69,6 +70,11 @@ class Record:
         for name in (*recorded_options, "pg"):
             if value := getattr(options, name):
                 arguments += f" --{name} {value}"
+        server = outcome.server
+        if delays := Delays.of(options):
+            arguments += f" --commit-ms {delays.commit_ms:g}"
+            arguments += f" --round-trip-ms {delays.round_trip_ms:g}"
+            server += f", with {delays}"
         return cls(
             experiment=options.name,
             release=max(ROOT.glob("migrations/releases/[0-9]*")).name,
@@ -77,7 +83,7 @@ class Record:
             seed=options.seed,
             command=f"make lab ARGS='{arguments}'",
             seconds=round(time.time() - started),
-            server=outcome.server,
+            server=server,
             figures=outcome.figures,
             violations=outcome.violations,
             note=options.note,

@@ -38,6 +38,7 @@ class Cluster(ExitStack):
         self.primary = private.node
         self._standby = self._stalled_sender = None
         server = private.server
+        self._host = server.host
         self._ports = (server.port, server.port + 1)
         self.dsn = self.add_database(DATABASE)
         self.callback(self._kill_stalled_sender)
@@ -50,7 +51,7 @@ class Cluster(ExitStack):
         install(server.dsn(name, server.owner))
         return make_conninfo(
             server.dsn(name, server.owner),
-            host=f"{server.host},{server.host}",
+            host=f"{self._host},{self._host}",
             port="{},{}".format(*self._ports),
             target_session_attrs="read-write",
         )

@@ -5,6 +5,7 @@ summary and the method on the page. It may also define:
 
 CLAIM_PATHS       the paths of harness/claim_paths.py on which its `Outcome` must have leases
 COUNTERS          the beginnings of the labels of figures that the record has and the page omits
+DELAYS            true if it takes --commit-ms and --round-trip-ms, which its record then states
 MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
 RECORDED_OPTIONS  its own options that the method describes, so that a run with them is recorded

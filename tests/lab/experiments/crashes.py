@@ -17,6 +17,7 @@ PostgreSQL can reuse the id of a job that was never committed, which is no viola
 
 from functools import partial
 
+from bench.harness.delays import Delays
 from harness import claim_paths
 from harness.load.crashes import KINDS, Crashes
 from lab.environment import describe, installed_database, private_server
@@ -25,6 +26,7 @@ from lab.records import Outcome
 from support.fixtures import dbname_of
 
 COUNTERS = ("fault:", "jobs acked", "jobs whose", "jobs rolled", "ids of")
+DELAYS = True
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "jobs committed"
 CLAIM_PATHS = ("plain",)
@@ -35,7 +37,10 @@ def add_options(add):
 
 
 def run(options):
-    with private_server(options.pg) as private, installed_database(private.server) as dsn:
+    with (
+        private_server(options.pg, Delays.of(options)) as private,
+        installed_database(private.server) as dsn,
+    ):
         claim_paths.observe(dsn)
         scenario = Crashes(private, dsn, options.seed)
         with production_workers(private.server, options.seed) as production:

@@ -17,6 +17,7 @@ job that runs again after its handler has returned, because the standby may lack
 from collections import Counter
 from statistics import median_high
 
+from bench.harness.delays import Delays
 from harness import claim_paths
 from harness.load.failover import Cluster, Failovers
 from harness.load.production import ProductionWorkers, outlast_lease
@@ -25,6 +26,7 @@ from lab.production import with_production
 from lab.records import Outcome
 
 COUNTERS = ("synchronous: jobs whose",)
+DELAYS = True
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "synchronous: jobs committed"
 CLAIM_PATHS = ("plain",)
@@ -37,7 +39,7 @@ def add_options(add):
 def run(options):
     runs, reports, leases = [], [], Counter()
     for synchronous in (True, False):
-        with private_server(options.pg) as private, Cluster(private) as cluster:
+        with private_server(options.pg, Delays.of(options)) as private, Cluster(private) as cluster:
             server = describe(private.server)
             claim_paths.observe(cluster.dsn)
             runs.append(Failovers(cluster, options.seed, synchronous=synchronous))

@@ -5,8 +5,8 @@ connection and a channel on which no worker listens. The job's *extra wait* is t
 its handler minus the time at which that loop received the notification.
 
 Six patterns run at the same time on the real clock, each in its own database. The workers and the
-control loops are threads of one process. `synchronous_commit` is off, so that other programs' disk
-writes do not determine the waits.
+control loops are threads of one process. Unless the run simulates delays, `synchronous_commit` is
+off, so that other programs' disk writes do not determine the waits.
 
 | Pattern | Measured jobs |
 |---|---|
@@ -31,12 +31,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from typing import NamedTuple
 
+from bench.harness.delays import Delays
 from harness.load.control_loop import percentile_99, summarize
 from harness.load.pickup import Pickup
 from harness.load.pickup_patterns import PATTERNS, Series
 from lab.environment import describe, installed_databases, private_server
 from lab.records import Outcome
 
+DELAYS = True
 MINUTES = 2
 
 
@@ -56,8 +58,9 @@ LIMITS = dict.fromkeys(Series, Limits()) | {
 
 
 def run(options):
-    with private_server(options.pg) as private, ExitStack() as stack:
-        private.node.set("alter system set synchronous_commit = off")
+    with private_server(options.pg, Delays.of(options)) as private, ExitStack() as stack:
+        if not Delays.of(options):
+            private.node.set("alter system set synchronous_commit = off")
         dsns = stack.enter_context(installed_databases(private.server, len(PATTERNS)))
         runs = [
             stack.enter_context(Pickup(dsn, options.seed).prepared(pattern))

@@ -15,8 +15,8 @@ has no groups, dedup keys, trees or steps, so their tables stay empty.
 
 The latencies are not a benchmark. On the fast clock, claims run maintenance more often, and each
 transaction of the producer [commits late](explanation/engine.md#producers-that-commit-late), so
-some jobs wait about a second. `synchronous_commit` is off, so that other programs' disk writes do
-not determine the latencies.
+some jobs wait about a second. Unless the run simulates delays, `synchronous_commit` is off, so that
+other programs' disk writes do not determine the latencies.
 
 The producer's transaction also notifies a plain LISTEN loop. A job's *extra wait* is the start of
 its first attempt minus the time at which that loop received the notification. It has no limit here,
@@ -51,6 +51,7 @@ from typing import NamedTuple
 
 from matplotlib.figure import Figure
 
+from bench.harness.delays import Delays
 from harness import claim_paths
 from harness.load import attempts
 from harness.load.control_loop import summarize
@@ -68,6 +69,7 @@ COUNTERS = (
     "most worker",
     "tables and",
 )
+DELAYS = True
 MINUTES = 60
 PROMISES = (1, 5)
 CLAIM_PATHS = ("plain",)
@@ -103,8 +105,12 @@ def run(options):
     folder = ROOT / "build" / "soak" / time.strftime("%Y%m%d-%H%M%S")
     folder.mkdir(parents=True)
     print(f"samples and logs: {folder}", flush=True)
-    with private_server(options.pg) as private, installed_database(private.server) as dsn:
-        private.node.set("alter system set synchronous_commit = off")
+    with (
+        private_server(options.pg, Delays.of(options)) as private,
+        installed_database(private.server) as dsn,
+    ):
+        if not Delays.of(options):
+            private.node.set("alter system set synchronous_commit = off")
         claim_paths.observe(dsn)
         soak = Soak(private.server, dsn, folder)
         soak.run(options.seed, options.minutes * 60)

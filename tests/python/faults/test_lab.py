@@ -63,6 +63,24 @@ def test_the_record_of_a_sample_names_its_size(monkeypatch, tmp_path):
     assert records.Record.load("mutants").command == "make lab ARGS='mutants --seed 7 --sample 5'"
 
 
+def test_a_record_states_the_delays(monkeypatch, tmp_path):
+    monkeypatch.setattr(pickup, "run", lambda _: records.Outcome("a server", {}, {}))
+    monkeypatch.setattr(records, "RESULTS", tmp_path)
+    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+
+    assert main(["pickup", "--commit-ms", "3", "--round-trip-ms", "0.5"]) == 0
+    record = records.Record.load("pickup")
+    assert record.command.endswith("--commit-ms 3 --round-trip-ms 0.5'")
+    assert record.server.endswith("delays of 3 ms per commit and 0.5 ms per round trip")
+
+
+@pytest.mark.parametrize(("experiment", "delay"), [("cron", "3"), ("soak", "-1"), ("soak", "101")])
+def test_a_delay_that_cannot_apply_is_rejected(experiment, delay, capsys):
+    with pytest.raises(SystemExit):
+        main([experiment, "--commit-ms", delay])
+    assert "--commit-ms" in capsys.readouterr().err.splitlines()[-1]
+
+
 def test_the_labs_own_output_is_no_uncommitted_change(monkeypatch, tmp_path):
     record, source = tmp_path / "tests/lab/results/soak.json", tmp_path / "source.sql"
     record.parent.mkdir(parents=True)
