@@ -3,6 +3,7 @@
 create or replace function _advice_state()
 returns table (
   asked_at numeric,
+  sampled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
@@ -17,8 +18,8 @@ as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, polled_until numeric, waited numeric, counted_at numeric, counted bigint,
-    held_key bigint, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
+    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;
 
 comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
@@ -1532,7 +1533,6 @@ declare
   state record;
   rate numeric;
   waiters integer;
-  is_first_sample boolean;
   has_just_polled boolean;
   should_poll boolean;
   pause numeric;
@@ -1553,12 +1553,15 @@ begin
   -- 2. Look for contention.
   if not should_poll then
     waiters := _notify_waiters();
-    is_first_sample := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    if (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true then
+      state.sampled_since := asked_at;
+      state.waited := null;
+    end if;
     has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
     state.waited := case
       when waiters = 0 then null
       -- One sample does not show that the wait lasts.
-      when state.waited is null or is_first_sample then 0
+      when state.waited is null then 0
       else state.waited + waiters * least(asked_at - state.asked_at, sample_pause) end;
 
     -- Just after polling, the load has probably continued, so one sample is enough.
@@ -1576,13 +1579,14 @@ begin
     poll_ms := 10;
     pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
     state.polled_until := asked_at + pause;
+    state.sampled_since := state.polled_until;
     state.waited := null;
   else
     pause := case
       when has_just_polled then 0.01
-      -- The first notification after a silence may be the start of a burst.
-      when waiters > 0 or is_first_sample then sample_pause
-      else quiet_pause end;
+      when waiters > 0 then sample_pause
+      -- Notifications that have just begun may be the start of a flood, so the pause grows slowly.
+      else least(greatest(asked_at - state.sampled_since, sample_pause), quiet_pause) end;
   end if;
   valid_ms := ceil(1000 * pause)::integer;
 

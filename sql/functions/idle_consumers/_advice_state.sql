@@ -4,6 +4,7 @@
 -- Raises: nothing.
 -- Notes:  Times are in seconds since 1970. All columns are null before the first call.
 --         * asked_at: the last call;
+--         * sampled_since: the first call after a silence or after polling;
 --         * polled_until: when the last advice to poll expired;
 --         * waited: the total wait for the lock of NOTIFY since a call last found no waiter;
 --         * counted_at, counted: the start of the current measurement of _ended_transactions;
@@ -12,6 +13,7 @@
 create or replace function _advice_state()
 returns table (
   asked_at numeric,
+  sampled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
@@ -26,6 +28,6 @@ as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, polled_until numeric, waited numeric, counted_at numeric, counted bigint,
-    held_key bigint, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
+    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;

@@ -19,18 +19,23 @@ from psycopg.pq import ConnStatus
 from ..._db import _fork
 from ..._db._conninfo import Connection
 from ...client._internal import read_committed
-from ...errors import InvalidState, QueueNotFound
+from ...errors import VersionMismatch
 from .._runtime._channels import ENDED_CHANNEL, PROBE_CHANNEL, QUEUES_CHANNEL
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
 from ._access import DatabaseAccess
+from ._contention import Contention
+from ._features import Feature
+from ._idle_locks import IdleLocks, UnknownLocks
 from ._poll_policy import NOTIFIED, NOTIFIED_OF_BLOCKED, NOTIFIED_OF_LATER, Reason
 
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
 REASONS = {"later": NOTIFIED_OF_LATER, "blocked": NOTIFIED_OF_BLOCKED}
 """The payloads with which the database announces a job that is not ready."""
+KEEP_LISTENING = (None, 1000)
+"""Replaces the answer of `wait_advice` if the schema lacks that function."""
 MAX_ORPHANED_LOCKS = 100
 """The idle locks of dropped queues at which the listener reconnects, which alone releases them."""
 
@@ -46,6 +51,9 @@ class ListenerEvents(Protocol):
 
     def watching(self, queues: Collection[str], is_watching: bool) -> None:
         """Called when the notifications of these queues begin or end."""
+
+    def contended(self, queues: Collection[str], poll_pause: float | None) -> None:
+        """Called when polls with this pause replace notifications, and with None afterwards."""
 
     def handed_over(self, queues: Collection[str]) -> None:
         """Called when a worker has called `Listener.hand_over`."""
@@ -121,6 +129,8 @@ class Listener:
                 try:
                     with self._connect() as conn:
                         _Listening(self, conn).serve()
+                except UnknownLocks:
+                    continue
                 except UNREACHABLE as error:
                     self._sleep(self._access.outage.failed("listener", error))
                 except Exception as error:
@@ -152,11 +162,13 @@ class _Listening:
         self._conn = conn
         self._call_timeout = partial(self._access.call_timeout.guard, conn)
         self._received: list[tuple[str, str]] = []
-        self._held: set[str] = set()
+        self._locks = IdleLocks(self._access, conn)
         self._queues: dict[str, str] = {}
         self._missing: dict[str, float] = {}
         """The wanted queues that did not exist, each with the time of the next attempt."""
-        self._orphaned_locks = 0
+        self._contention = Contention()
+        self._polled: frozenset[str] = frozenset()
+        """The queues that the dispatcher has been told to poll because of contention."""
         # Notifications can arrive with the response to any statement.
         conn.add_notify_handler(
             lambda notify: self._received.append((notify.channel, notify.payload))
@@ -172,30 +184,42 @@ class _Listening:
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
             self._probe(selector)
             if not listener._closed:  # otherwise the probe may not have succeeded
-                self._listen(ENDED_CHANNEL)
-                self._listen(QUEUES_CHANNEL)
+                self._listen(ENDED_CHANNEL, QUEUES_CHANNEL)
                 listener._events.connected()
             try:
                 while not listener._closed and not self._needs_new_session:
-                    self._update_idle_locks(listener._wanted)
-                    self._send_handovers()
                     self._deliver_notifications()
-                    if not (ready := selector.select(self._access.timings.ping_interval)):
-                        self._ping()
-                    if any(key.fileobj is listener._wakeup_reader for key, _ in ready):
-                        listener._clear_wakeups()
+                    self._follow_advice()
+                    self._update_idle_locks(listener._wanted - self._polled)
+                    self._send_handovers()
+                    self._wait(selector)
                 self._send_handovers()  # a worker without running jobs stops at once
             finally:
-                listener._events.watching(self._held, False)
+                self._set_polled(frozenset())
+                listener._events.watching(self._locks.held, False)
 
     @property
     def _needs_new_session(self) -> bool:
         is_stale = self._access.database.sessions.is_stale(self._conn)
-        return is_stale or self._orphaned_locks >= MAX_ORPHANED_LOCKS
+        return is_stale or self._locks.orphaned >= MAX_ORPHANED_LOCKS
 
-    def _listen(self, channel: str) -> None:
+    def _wait(self, selector: selectors.BaseSelector) -> None:
+        """Sleep until a notification, a wakeup or the next call of `wait_advice`."""
+        self._take_buffered_notifications()
+        if self._received or self._locks.orphaned >= MAX_ORPHANED_LOCKS:
+            return
+        until_advice = self._contention.ask_at - time.monotonic()
+        ping_interval = self._access.timings.ping_interval
+        ready = selector.select(min(until_advice, ping_interval))
+        if not ready and ping_interval < until_advice:
+            self._ping()
+        if any(key.fileobj is self._listener._wakeup_reader for key, _ in ready):
+            self._listener._clear_wakeups()
+
+    def _listen(self, *channels: str) -> None:
+        statements = [sql.SQL("listen {}").format(sql.Identifier(one)) for one in channels]
         with self._call_timeout():
-            self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+            self._conn.execute(sql.SQL("; ").join(statements), prepare=False)
 
     def _ping(self) -> None:
         with self._call_timeout():
@@ -228,50 +252,68 @@ class _Listening:
                 "the test notification did not arrive; behind a pooler, set listener_dsn"
             )
 
+    def _follow_advice(self) -> None:
+        """Ask whether producers wait for each other, and choose the queues to poll instead."""
+        if self._contention.ask_at <= time.monotonic():
+            poll_ms, valid_ms = self._ask_advice()
+            self._contention.add_advice(time.monotonic(), poll_ms, valid_ms)
+        self._set_polled(self._contention.polled)
+
+    def _ask_advice(self) -> tuple[int | None, int]:
+        if Feature.WAIT_ADVICE in self._access.features:
+            try:
+                with self._call_timeout(), read_committed(self._conn):
+                    return self._access.client.wait_advice(conn=self._conn)
+            except (VersionMismatch, psycopg.errors.UndefinedFunction):
+                # A downgrade has removed the function.
+                with self._access.session() as session:
+                    self._access.features.refresh(session)
+        return KEEP_LISTENING
+
+    def _set_polled(self, queues: frozenset[str]) -> None:
+        if ended := self._polled - queues:
+            self._listener._events.contended(ended, None)
+        if begun := queues - self._polled:
+            self._listener._events.contended(begun, self._contention.poll_pause)
+        self._polled = queues
+
     def _update_idle_locks(self, wanted: frozenset[str]) -> None:
         """Acquire the idle locks of the `wanted` queues and release the others."""
-        for name in self._held - wanted:
-            self._listener._events.watching([name], False)
-            self._release(name)
+        if unwanted := self._locks.held - wanted:
+            self._listener._events.watching(unwanted, False)
+            self._locks.release(unwanted)
         while self._listener._renewals:
             name = self._listener._renewals.popleft()
             self._missing.pop(name, None)
-            if name in self._held:
-                self._release(name)
+            if name in self._locks.held:
+                self._locks.release([name])
         now = time.monotonic()
         self._missing = {name: at for name, at in self._missing.items() if at > now}
-        for name in wanted - self._held - self._missing.keys():
-            self._acquire(name)
+        if lacking := wanted - self._locks.held - self._missing.keys():
+            self._acquire(lacking)
 
-    def _acquire(self, name: str) -> None:
-        try:
-            with self._call_timeout(), read_committed(self._conn):
-                channel = self._access.client.wait_begin(name, conn=self._conn)
-        except QueueNotFound:
-            # The dispatcher logs that and keeps polling. Each attempt writes to the server's log.
-            self._missing[name] = time.monotonic() + self._access.timings.ping_interval
-            return
-        self._held.add(name)
-        if channel not in self._queues:
-            self._listen(channel)
-            self._queues[channel] = name
-        self._listener._events.watching([name], True)
-
-    def _release(self, name: str) -> None:
-        self._held.discard(name)
-        try:
-            with self._call_timeout(), read_committed(self._conn):
-                self._access.client.wait_end(name, conn=self._conn)
-        except (QueueNotFound, InvalidState):
-            self._orphaned_locks += 1  # the queue was dropped, and perhaps created again
-            self._listener._interrupt()  # `serve` checks the limit before it sleeps again
+    def _acquire(self, names: Collection[str]) -> None:
+        channels = self._locks.acquire(names)
+        # The dispatcher logs a missing queue and keeps polling it.
+        retry_at = time.monotonic() + self._access.timings.ping_interval
+        self._missing.update({name: retry_at for name in names if name not in channels})
+        if new := {one: name for name, one in channels.items() if one not in self._queues}:
+            self._listen(*new)
+            self._queues.update(new)
+        self._listener._events.watching(channels.keys(), True)
 
     def _send_handovers(self) -> None:
-        while self._listener._handovers:
-            channels = {name: channel for channel, name in self._queues.items()}
-            if channel := channels.get(self._listener._handovers.popleft()):
-                with self._call_timeout():
-                    self._conn.execute("select pg_notify(%s, %s)", [channel, HANDOVER])
+        """Send all handovers in one transaction, because it may wait for the lock of NOTIFY."""
+        pending = self._listener._handovers
+        if not pending:
+            return
+        names = {pending.popleft() for _ in range(len(pending))}
+        channels = [channel for channel, name in self._queues.items() if name in names]
+        with self._call_timeout():
+            self._conn.execute(
+                "select pg_notify(channel, %s) from unnest(%s::text[]) channel",
+                [HANDOVER, channels],
+            )
 
     def _deliver_notifications(self) -> None:
         """Pass on the notifications that have arrived."""
@@ -284,6 +326,7 @@ class _Listening:
                 handed_over.append(self._queues[channel])
             elif channel in self._queues:
                 woken[REASONS.get(payload, NOTIFIED)].append(self._queues[channel])
+                self._contention.add_notification(time.monotonic(), self._queues[channel])
             elif channel == ENDED_CHANNEL:
                 ended.append(payload)
             elif channel == QUEUES_CHANNEL:
@@ -308,7 +351,10 @@ class _Listening:
     def _read_notifications(self) -> None:
         pgconn = self._conn.pgconn
         pgconn.consume_input()
-        while notify := pgconn.notifies():
-            self._received.append((notify.relname.decode(), notify.extra.decode()))
+        self._take_buffered_notifications()
         if pgconn.status != ConnStatus.OK:
             raise psycopg.OperationalError("the connection was closed")
+
+    def _take_buffered_notifications(self) -> None:
+        while notify := self._conn.pgconn.notifies():
+            self._received.append((notify.relname.decode(), notify.extra.decode()))

@@ -1,4 +1,4 @@
-"""Estimates whether producers would have to wait for each other in order to notify."""
+"""Finds out whether notifications are so frequent that a queue with jobs should poll instead."""
 
 from __future__ import annotations
 
@@ -16,6 +16,8 @@ class NotificationLoad:
     """A rate limit on the notifications of all queues together, because they take the same lock."""
 
     def __init__(self) -> None:
+        self.has_advice = False
+        """True if the schema has `wait_advice`, which replaces the estimate of a commit's time."""
         self._commit_seconds = 0.0
         """The duration of a recent quick claim. A commit takes no longer."""
         self._used_until = -math.inf
@@ -38,4 +40,6 @@ class NotificationLoad:
 
     @property
     def _spacing(self) -> float:
+        if self.has_advice:
+            return 1 / MAX_RATE
         return max(self._commit_seconds / MAX_SHARE, 1 / MAX_RATE)

@@ -124,6 +124,8 @@ class PollPolicy:
     deferral: float = 0.0
     """The time after a poll for which the state DEFERRING holds back notifications."""
     is_listening: bool = False
+    advised_pause: float | None = None
+    """The longest pause while `wait_advice` tells the worker to poll instead of listening."""
     owes_handover: bool = False
     """True if this worker has taken an announced job, so that other workers may be deferring."""
 
@@ -195,6 +197,12 @@ class PollPolicy:
             # have already decided not to notify, so the next pauses are short too.
             self.request_poll(OUTDATED)
             self.pause = self.deferral = 0.0
+
+    def set_advised_pause(self, seconds: float | None) -> None:
+        """Record that polls with this pause replace notifications, or with None no longer do."""
+        self.advised_pause = seconds
+        self.request_poll(OUTDATED)
+        self.pause = self.deferral = 0.0
 
     def receive_handover(self) -> None:
         """Stop deferring notifications."""
@@ -284,6 +292,8 @@ class PollPolicy:
         return max(2 * seconds, self.timings.first_poll_pause)
 
     def _limited_pause(self) -> float:
+        if self.advised_pause is not None:
+            return min(self.advised_pause, self.poll_interval)
         pause = max(self.pause, self.timings.first_poll_pause)
         # A long poll_interval is meant to let the server sleep, so the pause soon jumps to it.
         is_short = pause <= min(self.timings.max_short_poll_pause, self.poll_interval)

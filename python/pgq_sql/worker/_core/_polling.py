@@ -116,7 +116,7 @@ class Queues(dict[str, QueuePoller]):
         self._consumers = consumers
         self._poll_interval = options.poll_interval.total_seconds()
         self._timings = options.timings
-        self._load = NotificationLoad()
+        self.load = NotificationLoad()
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
@@ -136,7 +136,7 @@ class Queues(dict[str, QueuePoller]):
 
     def notify(self, now: float, names: Collection[str], reason: Reason = NOTIFIED) -> None:
         """Record one notification for each element."""
-        self._load.add_notifications(now, len(names))
+        self.load.add_notifications(now, len(names))
         for policy in self.policies(names):
             policy.request_poll(reason)
 
@@ -177,14 +177,14 @@ class Queues(dict[str, QueuePoller]):
             has_jobs = any(poll.batches)
             answer = Answer(poll.outcome, poll.due_in, has_jobs, is_full=has_jobs and poll.more)
             if has_jobs:
-                self._load.add_claim(now - sent_at)
+                self.load.add_claim(now - sent_at)
         elif poll.found and poll.due_in != 0:
             # Only a claim learns whether the queue notifies.
             answer = Answer("idle" if policy.answer.outcome == "idle" else "poll", poll.due_in)
         else:
             policy.found_work(request.reasons)  # if the queue is missing, the claim reports it
             return
-        policy.end_poll(now, answer, request.reasons, self._load.is_high(now))
+        policy.end_poll(now, answer, request.reasons, self.load.is_high(now))
 
     def take_handovers(self, has_slots: bool) -> list[str]:
         """Return the queues whose other workers must learn that this one cannot start a job."""
