@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -148,6 +149,16 @@ func waitBegin(session *sql.Conn, listener *pq.Listener) {
 	}
 }
 
+// waitAdvice returns a poll interval while notifications slow down the producers' commits, or else 0.
+func waitAdvice(session *sql.Conn) (pollMs int64, ends time.Time) {
+	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
+	defer cancel()
+	var validMs int64
+	const query = "select coalesce(poll_ms, 0), valid_ms from pgq_sql.wait_advice()"
+	check(session.QueryRowContext(ctx, query).Scan(&pollMs, &validMs))
+	return pollMs, time.Now().Add(milliseconds(validMs))
+}
+
 // sweep takes turns with the other consumers until ctx ends. Only a sweep removes expired history.
 func sweep(ctx context.Context, db *sql.DB) {
 	for ctx.Err() == nil {
@@ -171,15 +182,17 @@ func main() {
 	check(err)
 	db.SetMaxOpenConns(10)
 	db.SetMaxIdleConns(10)
-	session, err := db.Conn(context.Background()) // claims; wait_begin and wait_end need one session
+	session, err := db.Conn(context.Background()) // claims; the wait_* functions need one session
 	check(err)
 	listener := pq.NewListener(os.Getenv("PGQ_DSN"), time.Second, time.Minute, nil)
 	waitBegin(session, listener)
 
 	// Read notifications even while busy: unread ones accumulate on the server.
 	notified := make(chan struct{}, 1)
+	var needsAdvice atomic.Bool
 	go func() {
 		for range listener.Notify {
+			needsAdvice.Store(true)
 			if len(notified) == 0 {
 				notified <- struct{}{}
 			}
@@ -191,7 +204,12 @@ func main() {
 	work, abort := context.WithCancel(context.Background())
 	finished := make(chan struct{}, concurrency)
 	free, idle := concurrency, true
+	var advisedMs int64
+	var adviceEnds time.Time
 	for stopping.Err() == nil {
+		if time.Now().After(adviceEnds) && (needsAdvice.Swap(false) || advisedMs > 0) {
+			advisedMs, adviceEnds = waitAdvice(session)
+		}
 		for ; len(finished) > 0; free++ {
 			<-finished
 		}
@@ -202,19 +220,22 @@ func main() {
 				free--
 				go run(work, stopping, db, j, finished)
 			}
-			if len(jobs) > 0 {
-				if idle {
-					value[string](session, "select pgq_sql.wait_end($1)", queue)
-				}
+			if idle && (len(jobs) > 0 || advisedMs > 0) {
+				value[string](session, "select pgq_sql.wait_end($1)", queue)
 				idle = false
-				continue
 			}
-			if !idle {
+			switch {
+			case len(jobs) > 0:
+				continue
+			case advisedMs > 0:
+				due = time.After(milliseconds(advisedMs))
+			case !idle:
 				waitBegin(session, listener)
 				idle = true
 				continue // claim again: a job committed before wait_begin sent no notification
+			default:
+				due = time.After(milliseconds(value[int64](session, "select pgq_sql.claim_delay_ms($1, $2)", queue, pollMs)))
 			}
-			due = time.After(milliseconds(value[int64](session, "select pgq_sql.claim_delay_ms($1, $2)", queue, pollMs)))
 		}
 		select {
 		case <-finished:

@@ -25,11 +25,13 @@ async function sendReceipt({ order_id, seconds = 0 }, signal) {
 
 const config = { connectionString: process.env.PGQ_DSN, query_timeout: 15000 };
 const pool = new pg.Pool(config); // heartbeats, settle calls and sweeps
-const session = new pg.Client(config); // claims; wait_begin and wait_end need one session
+const session = new pg.Client(config); // claims; the wait_* functions need one session
 const listener = new pg.Client(config);
 const running = new Map(); // the promise of each job, by its AbortController
 const held = new Set(); // the running jobs
 let channel;
+let notified = false; // since the last call of wait_advice
+let advice = { pollMs: null, ends: 0 };
 let stopping = false;
 let wake = () => {};
 
@@ -112,8 +114,19 @@ async function waitBegin() {
   channel = current;
 }
 
+// Asks whether to poll, which is better while notifications slow down the producers' commits.
+async function updateAdvice() {
+  if (!(notified || advice.pollMs) || performance.now() < advice.ends) return;
+  notified = false;
+  const [row] = (await session.query("select poll_ms, valid_ms from pgq_sql.wait_advice()")).rows;
+  advice = { pollMs: row.poll_ms, ends: performance.now() + row.valid_ms };
+}
+
 await Promise.all([session.connect(), listener.connect()]);
-listener.on("notification", () => wake());
+listener.on("notification", () => {
+  notified = true;
+  wake();
+});
 await waitBegin();
 for (const name of ["SIGINT", "SIGTERM"]) {
   process.once(name, () => {
@@ -129,11 +142,16 @@ let idle = true;
 while (!stopping) {
   // Created before the claim, so that a notification during the claim ends the sleep.
   const woken = new Promise((resolve) => (wake = resolve));
+  await updateAdvice();
   if (running.size === CONCURRENCY) {
     await woken;
   } else if (await claim(CONCURRENCY - running.size)) {
     if (idle) await value(session, "select pgq_sql.wait_end($1)", QUEUE);
     idle = false;
+  } else if (advice.pollMs) {
+    if (idle) await value(session, "select pgq_sql.wait_end($1)", QUEUE);
+    idle = false;
+    await sleep(advice.pollMs);
   } else if (!idle) {
     await waitBegin();
     idle = true; // claim again: a job committed before wait_begin sent no notification

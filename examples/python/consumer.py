@@ -29,6 +29,7 @@ running: dict[threading.Event, threading.Thread] = {}
 held: dict[threading.Event, Job] = {}
 channels: list[str] = []  # the last one is current
 stopping = threading.Event()
+notified = threading.Event()  # since the last call of wait_advice
 
 
 def send_receipt(payload: Any, cancelled: threading.Event) -> object:
@@ -64,6 +65,7 @@ def listen(conn: psycopg.Connection[Any], channel: str) -> None:
     with conn:
         while channel == channels[-1]:
             for _ in conn.notifies(timeout=10):
+                notified.set()
                 events.put("notified")
 
 
@@ -95,7 +97,12 @@ def consume(session: psycopg.Connection[Any]) -> None:
     """Claim until a stop signal. Producers notify only between `wait_begin` and `wait_end`."""
     wait_begin(session)
     idle = True
+    advised_ms, advice_ends = None, 0.0
     while True:
+        if (notified.is_set() or advised_ms) and time.monotonic() >= advice_ends:
+            notified.clear()
+            advised_ms, valid_ms = client.wait_advice(conn=session)
+            advice_ends = time.monotonic() + valid_ms / 1000
         free, delay_ms = CONCURRENCY - len(running), 0
         if not free:
             delay_ms = POLL_MS
@@ -108,6 +115,10 @@ def consume(session: psycopg.Connection[Any]) -> None:
             if idle:
                 client.wait_end(QUEUE, conn=session)
             idle = False
+        elif advised_ms:  # notifications are slowing down the producers' commits, so poll
+            if idle:
+                client.wait_end(QUEUE, conn=session)
+            idle, delay_ms = False, advised_ms
         elif not idle:
             wait_begin(session)
             idle = True  # claim again: a job committed before wait_begin sent no notification

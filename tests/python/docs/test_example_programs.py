@@ -207,6 +207,39 @@ def test_a_queue_is_recreated_while_the_consumer_is_busy(receipts, conn, admin):
 
 
 @only_current
+def test_a_consumer_polls_while_it_is_advised_to(receipts, conn, admin):
+    conn.execute("create table advice as select 10 as poll_ms, 20 as valid_ms")
+    conn.execute("create sequence questions")
+    answer = "perform nextval('questions'); return query table advice;"
+    inject(conn, redefine("wait_advice", answer))
+    receipts.start(poll_ms=FOREVER * 1000)
+    receipts.wait_asleep(admin)
+    receipts.wait_done(receipts.enqueue(1))
+
+    # It asks again without a notification, and only a poll can find the second job.
+    receipts.wait("select last_value >= 3 from questions")
+    assert receipts.value("select _no_idle_consumer(id) from queue")
+    receipts.wait_done(receipts.enqueue(2))
+
+    conn.execute("update advice set poll_ms = null, valid_ms = %s", [FOREVER * 1000])
+    receipts.wait_asleep(admin)
+    questions = receipts.value("select last_value from questions")
+    receipts.wait_done(receipts.enqueue(3))
+    assert receipts.value("select last_value from questions") == questions
+
+
+@only_current
+def test_a_consumer_of_a_paused_queue_follows_the_advice(receipts, conn):
+    conn.execute("select pause_queue('receipts')")
+    inject(conn, redefine("wait_advice", "return query select 10, 1000;"))
+    receipts.start()
+    receipts.wait("select not _no_idle_consumer(id) from queue")
+    # The first notifications can precede the consumer's LISTEN.
+    receipts.wait("select _no_idle_consumer(id) from queue, enqueue('receipts')")
+    assert set(receipts.states()) == {("ready", 0)}
+
+
+@only_current
 def test_sweep_in_turns(receipts, conn):
     receipts.enqueue(1)
     conn.execute("""
