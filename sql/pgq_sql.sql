@@ -461,9 +461,10 @@ set local pgq_install.added_functions = '{
 "_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
-"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
-"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean,boolean)",
-"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_notify_waiters()", "_now()",
+"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_findings()",
+"_notify_if_idle(bigint)", "_notify_job_queues(bigint[])",
+"_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
+"_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
@@ -4612,6 +4613,7 @@ begin
     '_nobody_waits(bigint)',
     '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
     '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_findings()',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
     '_notify_of_jobs(bigint,boolean,boolean)',
@@ -40628,6 +40630,64 @@ $$;
 
 comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
 
+-- _notify_findings: returns doctor's finding about sessions that keep waiting for the lock of
+-- NOTIFY.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each wait is short, and the server keeps no record of it, so only repeated samples show
+--         that contention lasts. They span more time than consumers need to follow wait_advice.
+create or replace function _notify_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  samples constant integer := 20;
+  pause constant interval := interval '100 ms';
+  min_waiters constant integer := 2;
+  max_low_samples constant integer := 2;
+  timeout_margin constant interval := interval '500 ms';
+
+  deadline constant timestamptz := statement_timestamp() - timeout_margin
+    + nullif(current_setting('statement_timeout')::interval, interval '0');
+  waiters integer;
+  total integer := 0;
+  low_samples integer := 0;
+begin
+  -- A router calls its shards in turn, so their pauses would add up and exceed its own timeout.
+  if current_setting('application_name') = 'pgq-router' or _notify_waiters() < min_waiters then
+    return;
+  end if;
+
+  for remaining in reverse samples..1 loop
+    -- A timeout would lose the other findings too.
+    if clock_timestamp() + remaining * pause > deadline then
+      return;
+    end if;
+    perform pg_sleep_for(pause);
+    waiters := _notify_waiters();
+    total := total + waiters;
+    low_samples := low_samples + (waiters < min_waiters)::integer;
+    if low_samples > max_low_samples then
+      return;
+    end if;
+  end loop;
+
+  return query
+  select 'warning', 'commits wait for NOTIFY', 'server',
+    format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
+      round(total::numeric / samples), round(extract(epoch from samples * pause))),
+    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
+      'Python workers to 0.10 or later, and call wait_advice in other consumers, or set '
+      'notify => false on their queues. Also look for other programs that send NOTIFY, and for '
+      'an absent synchronous standby.';
+end
+$$;
+
+comment on function _notify_findings is 'Private: returns doctor''s finding about sessions that keep waiting for the lock of NOTIFY.';
+
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
 -- Locks:  none.
@@ -41694,6 +41754,9 @@ begin
       'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
 end
 $$;
 
@@ -41707,6 +41770,9 @@ It checks what holds back vacuum, backlogs, blocked and paused groups, failing j
 long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
 functions and privileges of the installation. It also reports transactions that the owner of the
 schema cannot see. Later versions may add findings.
+
+If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
+seconds.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';

@@ -197,6 +197,57 @@ as $$
   ) v (name, kind, capabilities, release, route)
 $$;
 
+create or replace function _notify_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  samples constant integer := 20;
+  pause constant interval := interval '100 ms';
+  min_waiters constant integer := 2;
+  max_low_samples constant integer := 2;
+  timeout_margin constant interval := interval '500 ms';
+
+  deadline constant timestamptz := statement_timestamp() - timeout_margin
+    + nullif(current_setting('statement_timeout')::interval, interval '0');
+  waiters integer;
+  total integer := 0;
+  low_samples integer := 0;
+begin
+  -- A router calls its shards in turn, so their pauses would add up and exceed its own timeout.
+  if current_setting('application_name') = 'pgq-router' or _notify_waiters() < min_waiters then
+    return;
+  end if;
+
+  for remaining in reverse samples..1 loop
+    -- A timeout would lose the other findings too.
+    if clock_timestamp() + remaining * pause > deadline then
+      return;
+    end if;
+    perform pg_sleep_for(pause);
+    waiters := _notify_waiters();
+    total := total + waiters;
+    low_samples := low_samples + (waiters < min_waiters)::integer;
+    if low_samples > max_low_samples then
+      return;
+    end if;
+  end loop;
+
+  return query
+  select 'warning', 'commits wait for NOTIFY', 'server',
+    format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
+      round(total::numeric / samples), round(extract(epoch from samples * pause))),
+    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
+      'Python workers to 0.10 or later, and call wait_advice in other consumers, or set '
+      'notify => false on their queues. Also look for other programs that send NOTIFY, and for '
+      'an absent synchronous standby.';
+end
+$$;
+
+comment on function _notify_findings is 'Private: returns doctor''s finding about sessions that keep waiting for the lock of NOTIFY.';
+
 create or replace function _notify_waiters()
 returns integer
 language plpgsql
@@ -830,6 +881,7 @@ begin
     '_nobody_waits(bigint)',
     '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
     '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_findings()',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
     '_notify_of_jobs(bigint,boolean,boolean)',
@@ -1491,6 +1543,80 @@ volatile
 return set_config(_setting_name('advice'), state::text, false);
 
 comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _job_findings();
+  return query select * from _retry_window_findings();
+  return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
+  return query select * from _stall_findings();
+  return query select * from _crash_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
+  return query select * from _history_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
+
+  return query select * from _function_findings();
+  return query select * from _installation_findings();
+  return query select * from _privilege_findings();
+  return query select * from _reader_findings();
+  return query select * from _storage_findings();
+  return query select * from _index_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
+end
+$$;
+
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
+functions and privileges of the installation. It also reports transactions that the owner of the
+schema cannot see. Later versions may add findings.
+
+If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
+seconds.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
 
 create or replace function schema_version()
 returns text

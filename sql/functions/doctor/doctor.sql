@@ -54,6 +54,9 @@ begin
       'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
 end
 $$;
 
@@ -67,6 +70,9 @@ It checks what holds back vacuum, backlogs, blocked and paused groups, failing j
 long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
 functions and privileges of the installation. It also reports transactions that the owner of the
 schema cannot see. Later versions may add findings.
+
+If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
+seconds.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';

@@ -617,6 +617,7 @@ begin
     '_nobody_waits(bigint)',
     '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
     '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_findings()',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
     '_notify_of_jobs(bigint,boolean,boolean)',

@@ -27,12 +27,20 @@ CLOCK_SAMPLES = 3
 NOTE_AFTER = 5.0
 """The number of seconds after which the command says what it is waiting for."""
 PROBE_TIMEOUT = TIMINGS.probe_timeout
+PROBE_LOCK_TIMEOUT = "2s"
 SKIPPED_ON_ROUTER = Finding(
     "info",
     "check skipped",
     "shards",
     "the notifications and clocks of the shards cannot be tested through a router",
     "Run pgq doctor on each shard, with the connection string that its workers use.",
+)
+SKIPPED_WHILE_LOCKED = Finding(
+    "info",
+    "check skipped",
+    "LISTEN",
+    "a test notification could not be sent, because other sessions kept the lock of NOTIFY",
+    "Find out what delays their commits, such as an absent synchronous standby.",
 )
 
 
@@ -113,20 +121,35 @@ def _clock_offset(client: Client) -> tuple[float, float]:
     return server_time - local_time - half, half
 
 
+def _send_probe(client: Client, token: str) -> bool:
+    """Send a test notification. Return False if the lock of NOTIFY remains unavailable."""
+    try:
+        database_of(client).query(
+            f"select set_config('lock_timeout', '{PROBE_LOCK_TIMEOUT}', true),"
+            f" pg_notify('{PROBE_CHANNEL}', '{token}')"
+        )
+    except psycopg.errors.LockNotAvailable:
+        return False
+    return True
+
+
 def _check_notifications(client: Client) -> Iterator[Finding]:
     """Check that a listening connection receives a notification sent from another one."""
     channel, token = sql.Identifier(PROBE_CHANNEL), secrets.token_hex(8)
     try:
         with database_of(client).connect() as listener:
             listener.execute(sql.SQL("listen {}").format(channel))
-            database_of(client).query(f"select pg_notify('{PROBE_CHANNEL}', '{token}')")
+            is_sent = _send_probe(client, token)
             # Workers and concurrent runs of doctor use the same channel.
-            received = any(
+            received = is_sent and any(
                 item.payload == token for item in listener.notifies(timeout=PROBE_TIMEOUT)
             )
             # Behind a pooler, the server session outlives this connection.
             listener.execute(sql.SQL("unlisten {}").format(channel))
             if received:
+                return
+            if not is_sent:
+                yield SKIPPED_WHILE_LOCKED
                 return
             detail = "a test notification was not received, probably because of a pooler"
     except psycopg.Error as error:
