@@ -20,12 +20,13 @@ from statistics import median, quantiles
 import psycopg
 
 from bench.harness.baseline import extract_package
+from bench.harness.delays import Delays
 from bench.harness.scenario import Round, shuffled
 from bench.harness.server import Connection, Server
 from bench.harness.task_queues import OURS, TaskLibrary, TaskQueue
 from bench.scenarios import steady
 
-SLICE_SECONDS = {5: 4, 50: 1, 200: 1}
+SLICE_SECONDS = {10: 3, 50: 2, 200: 1}
 """The duration of a slice for each rate, in jobs per second."""
 SLICES = 4
 """The slices of each rate in a round."""
@@ -52,9 +53,13 @@ class Contender:
         return int(calls)
 
 
-def start(stack: ExitStack, library: TaskLibrary, workers: int, jobs: int) -> Contender:
+def start(
+    stack: ExitStack, library: TaskLibrary, workers: int, jobs: int, delays: Delays
+) -> Contender:
     """Start a revision's server and workers, and warm them up."""
-    server = stack.enter_context(Server.temporary(shared_preload_libraries="pg_stat_statements"))
+    server = stack.enter_context(
+        Server.temporary(delays, shared_preload_libraries="pg_stat_statements")
+    )
     monitor = stack.enter_context(psycopg.connect(server.uri, autocommit=True))
     monitor.execute("create extension pg_stat_statements")
     queue = steady.start(stack, server, library, workers, jobs, steady.WARM_UP_SECONDS)
@@ -76,7 +81,7 @@ def run_slice(contenders: list[Contender], rate: int, first: int) -> Slice:
 
 
 def run_round(
-    libraries: list[TaskLibrary], workers: int, rates: list[int]
+    libraries: list[TaskLibrary], workers: int, rates: list[int], delays: Delays
 ) -> Iterator[tuple[int, Slice]]:
     """Start new servers and workers, and yield each slice with its rate."""
     jobs = SLICES * sum(rate * SLICE_SECONDS[rate] for rate in rates)
@@ -84,7 +89,7 @@ def run_round(
         # The revisions also start together, so that their periodic work falls in the same slices.
         with ThreadPoolExecutor(len(libraries)) as pool:
             starting = [
-                pool.submit(start, stack.enter_context(ExitStack()), one, workers, jobs)
+                pool.submit(start, stack.enter_context(ExitStack()), one, workers, jobs, delays)
                 for one in shuffled(libraries)
             ]
         contenders = [each.result() for each in starting]
@@ -96,12 +101,14 @@ def run_round(
                 contenders.append(contenders.pop(0))
 
 
-def compare(others: list[TaskLibrary], workers: int, rates: list[int], rounds: int) -> None:
+def compare(
+    others: list[TaskLibrary], workers: int, rates: list[int], rounds: int, delays: Delays
+) -> None:
     """Measure one number of workers, and print a row for each figure and revision."""
     slices = defaultdict[int, list[Slice]](list)
     # Processes differ in speed by a few percent, so each round starts new ones.
     for _ in range(rounds):
-        for rate, found in run_round([OURS, *others], workers, rates):
+        for rate, found in run_round([OURS, *others], workers, rates, delays):
             slices[rate].append(found)
     for results in slices.values():
         for figure in results[0][OURS]:
@@ -124,6 +131,7 @@ def main() -> None:
     rates = list(SLICE_SECONDS)
     parser.add_argument("--rates", type=int, nargs="+", choices=rates, default=rates, help="jobs/s")
     parser.add_argument("--rounds", type=int, default=3, help=f"each has {SLICES} slices per rate")
+    Delays.add_options(parser)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         others = []
@@ -135,7 +143,7 @@ def main() -> None:
         print("| Workers | Figure at jobs/s | Against | Working tree | Other | Ratio | Quartiles |")
         print("|---:|---|---|---:|---:|---:|---|")
         for workers in options.workers:
-            compare(others, workers, options.rates, options.rounds)
+            compare(others, workers, options.rates, options.rounds, Delays.of(options))
 
 
 if __name__ == "__main__":
