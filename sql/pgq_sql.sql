@@ -44270,7 +44270,8 @@ Registers the session as an idle consumer, so that producers of a queue send not
 
 Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
-`wait_end`. A rollback does not undo the registration.
+`wait_end`. A rollback does not undo the registration. Follow `wait_advice`, or the notifications
+can slow the commits of producers.
 
 The session's own enqueue does not notify it; that of another session does. A job that is due in
 more than a minute sends no notification. The payload is empty if the job is probably ready, `later`

@@ -78,3 +78,8 @@ def test_doctor_takes_only_the_samples_that_it_needs(conn, samples, is_reported)
 
     assert scalar(conn, REPORTED) == is_reported
     assert scalar(conn, "select currval('pgq_sql.samples')") == len(samples)
+
+
+def test_wait_advice_sees_the_same_waiters(blocked_database):
+    with psycopg.connect(blocked_database, autocommit=True) as conn:
+        wait_until(lambda: scalar(conn, "select poll_ms from pgq_sql.wait_advice()") == 10, TIMEOUT)

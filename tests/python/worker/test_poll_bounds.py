@@ -189,3 +189,24 @@ def test_producers_stop_notifying_before_their_commits_queue_up(rate, commit, qu
 
     notifications = offer(simulation, rate, 2, queues)["notifications"] / 2
     assert notifications > 0.95 * rate if notifies else notifications <= min(0.8 / commit, 400)
+
+
+@pytest.mark.parametrize("workers", [1, 4])
+@pytest.mark.parametrize("delay", [0, 30])
+def test_under_contention_the_last_job_of_a_burst_needs_no_notification(workers, delay):
+    simulation = Simulation(workers=workers, slots=16)
+    offer(simulation, 100, 1, delay=delay)
+    simulation.advise(0.01)
+    simulation.run(0.1)
+    simulation.longest_wait = 0
+
+    assert offer(simulation, 300, 1, delay=delay)["notifications"] == 0
+    simulation.run(0.1)
+    assert simulation.run(2)["statements"] <= workers * 2 * 100
+    simulation.enqueue()
+    assert simulation.run(0.1)["jobs"] == 1
+    assert simulation.longest_wait <= 0.01 + simulation.round_trip * 1.001
+
+    simulation.advise(None)
+    assert simulation.run(10)["statements"] <= workers * 15
+    assert simulation.is_watched("q")

@@ -70,6 +70,11 @@ class Simulation:
         if notifies:
             self.notify(queue, NOTIFIED)
 
+    def advise(self, pause):
+        for worker in self.workers:
+            for name in worker.queues:
+                worker.policy(name).set_advised_pause(pause)
+
     def is_watched(self, queue):
         return any(one.policy(queue).is_listening for one in self.workers)
 
@@ -144,7 +149,7 @@ class SimulatedWorker:
                 server.after(duration, self._finish)
         if not self._free:
             self.free_since = math.inf
-        watched = self.queues.watched()
+        watched = {name for name in self.queues.watched() if not self.policy(name).advised_pause}
         for name in self.queues:
             if self.policy(name).is_listening != (name in watched):
                 self.policy(name).set_listening(name in watched)

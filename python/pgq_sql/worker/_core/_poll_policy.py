@@ -42,7 +42,7 @@ class Event(StrEnum):
     TOOK_SOME = auto()
     """It got jobs, and the worker cannot rely on a notification for the next one."""
     TOOK_UNDER_LOAD = auto()
-    """It got jobs while notifications arrive almost as fast as their senders can commit."""
+    """It got jobs while notifications are so frequent that polls cost less."""
     EMPTY = auto()
     """It got no job."""
     FALSE_WAKEUP = auto()
@@ -285,7 +285,8 @@ class PollPolicy:
             return jittered(self.deferral)
         if outcome == "rejected":
             return jittered(self.poll_interval)
-        pause = jittered(self._limited_pause())
+        # The advised pause is an upper limit, so the jitter may only shorten it.
+        pause = min(jittered(self._limited_pause()), self.advised_pause or math.inf)
         return pause if due_in is None else min(pause, max(due_in, MIN_PAUSE))
 
     def _doubled(self, seconds: float) -> float:

@@ -1,0 +1,120 @@
+"""The rule of wait_advice, with a given clock, number of waiters and rate of transactions."""
+
+from datetime import timedelta
+from itertools import cycle
+
+import pytest
+
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
+
+SIMULATED = """
+create table pgq_sql.simulated as
+select timestamptz '2030-01-01 00:00Z' as clock, 0 as waiters, 0::bigint as ended;
+create or replace function pgq_sql._now() returns timestamptz language sql
+return (select clock from pgq_sql.simulated);
+create or replace function pgq_sql._ended_transactions() returns bigint language sql
+return (select ended from pgq_sql.simulated);
+"""
+ADVANCE = "update pgq_sql.simulated set clock = clock + %s, waiters = %s, ended = ended + %s"
+
+
+def polls(conn):
+    return scalar(conn, "select poll_ms is not null from pgq_sql.wait_advice()")
+
+
+class Consumer:
+    """Asks as soon as each answer has expired."""
+
+    def __init__(self, conn):
+        self.conn, self.now, self.valid_ms = conn, 0, 0
+
+    def advance(self, ms, waiters=0, rate=300):
+        self.now += ms
+        self.conn.execute(ADVANCE, [timedelta(milliseconds=ms), waiters, rate * ms // 1000])
+
+    def ask(self, waiters, rate=300):
+        self.advance(self.valid_ms, waiters, rate)
+        [(poll_ms, self.valid_ms)] = self.conn.execute("select * from pgq_sql.wait_advice()")
+        return poll_ms
+
+    def time_until(self, poll_ms, waiters, rate=300):
+        """Return the milliseconds until this advice, or None after 40 seconds."""
+        start = self.now
+        for count in cycle(waiters):
+            if self.ask(count, rate) == poll_ms:
+                return self.now - start
+            if self.now > start + 40_000:
+                break
+        return None
+
+
+@pytest.fixture
+def consumer(conn):
+    conn.execute(SIMULATED)
+    inject(conn, redefine("_notify_waiters", "return (select waiters from simulated);"))
+    return Consumer(conn)
+
+
+@pytest.fixture
+def polling(consumer):
+    assert consumer.time_until(10, [13])
+    return consumer
+
+
+@pytest.mark.parametrize(("waiters", "ms"), [(50, 50), (13, 100), (1, 1000)])
+def test_polling_begins_after_a_total_wait_of_a_second(consumer, waiters, ms):
+    assert consumer.time_until(10, [waiters]) == ms
+
+
+@pytest.mark.parametrize("waiters", [[0], [1, 2, 1, 0], [100, 0]])
+def test_short_waits_do_not_add_up(consumer, waiters):
+    assert consumer.time_until(10, waiters) is None
+
+
+def test_separate_bursts_do_not_add_up(consumer):
+    for _ in range(3):
+        assert consumer.ask(100) is None
+        consumer.advance(5000)
+
+
+def test_a_consumer_without_contention_soon_asks_once_a_second(consumer):
+    for _ in range(7):
+        consumer.ask(0)
+    assert consumer.valid_ms == 1000
+
+
+def test_polling_ends_with_the_load(polling):
+    assert polling.time_until(None, [0], rate=100) <= 1000
+    assert polling.time_until(10, [2, 0], rate=100) is None
+
+
+def test_under_lasting_load_one_sample_ends_each_trial_of_notifications(polling):
+    for end in (30_000, 60_000):
+        polling.time_until(None, [0], rate=1000)
+        assert polling.now == end
+        assert polling.time_until(10, [4]) == 10
+    assert polling.time_until(None, [0], rate=0) <= 1000
+    held = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
+    assert scalar(polling.conn, held) == 0
+
+
+def test_other_consumers_follow_without_seeing_a_waiter(polling, as_role):
+    other = as_role("worker")
+    polling.ask(0)
+    assert polls(other)
+    polling.time_until(None, [0], rate=0)
+    assert not polls(other)
+
+
+@pytest.mark.parametrize("ms", [30_000, -3_600_000], ids=["frozen", "clock set back"])
+def test_the_advice_of_a_silent_consumer_expires(polling, connect, ms):
+    polling.advance(ms)
+    assert not polls(connect())
+    assert not polls(polling.conn)
+
+
+def test_the_advice_is_to_listen_without_access_to_pg_locks(server, conn):
+    with server.admin(conn.info.dbname) as admin:
+        admin.execute("revoke select on pg_locks from public")
+    assert not polls(conn)

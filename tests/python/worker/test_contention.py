@@ -1,0 +1,123 @@
+"""A worker follows wait_advice. Its own poll_interval is too long to start any job."""
+
+import logging
+from datetime import timedelta
+
+import pytest
+
+from pgq_sql import Worker
+from pgq_sql.worker._core import _contention
+from pgq_sql.worker._core._contention import Contention
+from pgq_sql.worker._core._features import Feature
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
+from support.worker.workers import (
+    NEVER,
+    WAIT_TIMEOUT,
+    Record,
+    listening,
+    messages,
+    running,
+    set_timings,
+)
+
+WATCHED = """
+select array(select name::text from pgq_sql.queue
+  where current and not pgq_sql._no_idle_consumer(id) order by 1)"""
+ALL = ["q", "q2", "quiet"]
+
+
+def advise(conn, poll_ms):
+    conn.execute("update pgq_sql.advice set poll_ms = %s", [poll_ms])
+
+
+def wait_until_watched(conn, queues):
+    wait_until(lambda: scalar(conn, WATCHED) == queues, WAIT_TIMEOUT)
+
+
+@pytest.fixture
+def record():
+    return Record()
+
+
+@pytest.fixture
+def contended(client, conn, monkeypatch, record):
+    """A running worker that has given up the idle locks of a paused queue and of a delayed one."""
+    set_timings(monkeypatch, first_poll_pause=NEVER, first_listening_pause=NEVER)
+    monkeypatch.setattr(_contention, "RECENT", NEVER)
+    conn.execute("create table pgq_sql.advice as select 10 as poll_ms")
+    inject(conn, redefine("wait_advice", "return query select a.poll_ms, 20 from advice a;"))
+    for name in ALL:
+        client.create_queue(name)
+    client.pause_queue("q2")
+    worker = Worker(client, {"q*": record}, poll_interval=timedelta(seconds=NEVER))
+    with running(worker):
+        wait_until_watched(conn, ALL)
+        client.cancel(client.enqueue("q", delay=timedelta(seconds=59)).job_id)
+        client.enqueue("q2", "held")
+        wait_until_watched(conn, ["quiet"])
+        yield worker
+
+
+@pytest.mark.usefixtures("contended")
+def test_jobs_start_without_notifications_until_the_advice_ends(client, conn, record):
+    client.enqueue("q", "polled")
+    record.wait(1)
+    client.resume_queue("q2")
+    record.wait(2)
+    assert scalar(conn, WATCHED) == ["quiet"]
+
+    advise(conn, None)
+    wait_until_watched(conn, ALL)
+    client.enqueue("q", "notified")
+    record.wait(3)
+    assert record.payloads == ["polled", "held", "notified"]
+
+
+@pytest.mark.usefixtures("contended")
+def test_a_consumer_that_does_not_ask_keeps_each_notification(client, connect):
+    other = connect()
+    other.execute(f'listen "{client.wait_begin("q", conn=other)}"')
+    for _ in range(5):
+        client.enqueue("q")
+    assert len(list(other.notifies(timeout=WAIT_TIMEOUT, stop_after=5))) == 5
+
+
+def test_a_new_connection_begins_without_advice(conn, contended):
+    [pid] = listening(conn)
+    conn.execute("select pg_terminate_backend(%s)", [pid])
+    wait_until_watched(conn, ALL)
+    assert contended._dispatcher._pollers["q"].policy.advised_pause is None
+
+
+def test_the_worker_listens_again_when_a_downgrade_drops_the_function(conn, contended, caplog):
+    conn.execute("drop function pgq_sql.wait_advice")
+    wait_until_watched(conn, ALL)
+    assert Feature.WAIT_ADVICE not in contended._dispatcher._access.features
+    assert messages(caplog.records, logging.WARNING) == []
+
+
+def test_only_frequent_notifications_cause_a_call():
+    contention = Contention()
+    for now in (0, 2, 4):
+        contention.add_notification(now, "q")
+        assert contention.ask_at > NEVER
+    contention.add_notification(4.5, "q")
+    assert contention.ask_at <= 4.5
+
+    contention.add_advice(4.5, None, 1000)
+    contention.add_notification(5, "q")
+    assert contention.ask_at > NEVER
+
+
+def test_contention_that_returns_applies_to_the_same_queues_at_once():
+    contention = Contention()
+    for now, queue in (0, "old"), (5, "a"), (5, "b"):
+        contention.add_notification(now, queue)
+    contention.add_advice(5, 10, 500)
+    assert contention.polled == {"a", "b"}
+    contention.add_advice(30, None, 10)
+    assert not contention.polled
+    contention.add_advice(30.1, 10, 500)
+    assert contention.polled == {"a", "b"}
