@@ -1646,11 +1646,12 @@ security definer
 set search_path from current
 as $$
 declare
-  -- Times are in seconds.
+  -- Times are in seconds, and rates in transactions per second.
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1;
   max_total_wait constant numeric := 1;
+  idle_rate constant numeric := 10;
   waiters_after_polling constant integer := 4;
 
   clock constant timestamptz := _now();
@@ -1668,7 +1669,10 @@ begin
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
-    or (asked_at >= state.counted_at + polling_pause and rate < state.contended_rate / 2)
+    or (asked_at >= state.counted_at + polling_pause
+      and state.held_key is not null
+      -- Commits that stalled have left a contended_rate of zero.
+      and rate < greatest(state.contended_rate / 2, idle_rate))
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
@@ -1736,9 +1740,9 @@ Transactions that notify commit one at a time. This function advises all consume
 sessions keep waiting for each other in this way. Call it after a notification, unless less than
 `valid_ms` milliseconds have passed since the previous answer.
 
-* If `poll_ms` is null, call `wait_begin` and wait for notifications as usual.
-* Otherwise call `wait_end`, and sleep at most `poll_ms` milliseconds after an empty claim. Ask
-  again after `valid_ms`, even without a notification.
+* If `poll_ms` is null, wait for notifications as usual. Call `wait_begin` unless it is in effect.
+* Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
+  after an empty claim. Ask again after `valid_ms`, even without a notification.
 
 The function compares the calls of a session, and can keep an advisory lock between them. Call it
 on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it

@@ -89,6 +89,11 @@ def test_polling_ends_with_the_load(polling):
     assert polling.time_until(10, [2, 0], rate=100) is None
 
 
+def test_polling_ends_on_an_idle_server_after_a_stall(consumer):
+    assert consumer.time_until(10, [13], rate=0)
+    assert consumer.time_until(None, [0], rate=2) <= 1000
+
+
 def test_under_lasting_load_one_sample_ends_each_trial_of_notifications(polling):
     for end in (30_000, 60_000):
         polling.time_until(None, [0], rate=1000)

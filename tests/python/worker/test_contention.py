@@ -46,6 +46,7 @@ def contended(client, conn, monkeypatch, record):
     """A running worker that has given up the idle locks of a paused queue and of a delayed one."""
     set_timings(monkeypatch, first_poll_pause=NEVER, first_listening_pause=NEVER)
     monkeypatch.setattr(_contention, "RECENT", NEVER)
+    monkeypatch.setattr(_contention, "SILENCE", NEVER)
     conn.execute("create table pgq_sql.advice as select 10 as poll_ms")
     inject(conn, redefine("wait_advice", "return query select a.poll_ms, 20 from advice a;"))
     for name in ALL:
@@ -84,6 +85,28 @@ def test_a_consumer_that_does_not_ask_keeps_each_notification(client, connect):
     assert len(list(other.notifies(timeout=WAIT_TIMEOUT, stop_after=5))) == 5
 
 
+def test_a_patterns_queue_that_is_created_again_is_still_polled(client, contended, record):
+    dispatcher = contended._dispatcher
+    client.drop_queue("q", force=True)
+    wait_until(lambda: "q" not in dispatcher._pollers, WAIT_TIMEOUT)
+    client.create_queue("q")
+    dispatcher.wake(["q*"])
+    wait_until(lambda: "q" in dispatcher._pollers, WAIT_TIMEOUT)
+    for count in range(1, 4):
+        client.enqueue("q")
+        record.wait(count)
+    assert dispatcher._pollers["q"].policy.advised_pause == 0.01
+
+
+@pytest.mark.parametrize("encoding", ["LATIN1", "SQL_ASCII"])
+def test_several_queues_are_watched_in_any_encoding(client, conn, database, record, encoding):
+    client.create_queue("q2")
+    handlers = dict.fromkeys(["q", "missing", "q2"], record)
+    dsn = f"{database}&client_encoding={encoding}"
+    with running(Worker(client, handlers, listener_dsn=dsn)):
+        wait_until_watched(conn, ["q", "q2"])
+
+
 def test_a_new_connection_begins_without_advice(conn, contended):
     [pid] = listening(conn)
     conn.execute("select pg_terminate_backend(%s)", [pid])
@@ -113,7 +136,7 @@ def test_only_frequent_notifications_cause_a_call():
 
 def test_contention_that_returns_applies_to_the_same_queues_at_once():
     contention = Contention()
-    for now, queue in (0, "old"), (5, "a"), (5, "b"):
+    for now, queue in (-80, "old"), (5, "a"), (5, "b"):
         contention.add_notification(now, queue)
     contention.add_advice(5, 10, 500)
     assert contention.polled == {"a", "b"}
@@ -121,3 +144,6 @@ def test_contention_that_returns_applies_to_the_same_queues_at_once():
     assert not contention.polled
     contention.add_advice(30.1, 10, 500)
     assert contention.polled == {"a", "b"}
+    contention.add_notification(60, "a")
+    contention.add_advice(90, 10, 500)
+    assert contention.polled == {"a"}

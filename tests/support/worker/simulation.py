@@ -72,8 +72,7 @@ class Simulation:
 
     def advise(self, pause):
         for worker in self.workers:
-            for name in worker.queues:
-                worker.policy(name).set_advised_pause(pause)
+            worker.queues.advise(list(worker.queues), pause)
 
     def is_watched(self, queue):
         return any(one.policy(queue).is_listening for one in self.workers)

@@ -398,7 +398,10 @@ class Consuming(BaseClient):
         await self._rows(conn, "wait_end", queue=queue)
 
     async def wait_advice(self, *, conn: AsyncJoinable) -> tuple[int | None, int]:
-        """Return `(poll_ms, valid_ms)`. Unless `poll_ms` is None, poll instead of listening."""
+        """Return `(poll_ms, valid_ms)`. Unless `poll_ms` is None, poll instead of listening.
+
+        Pass the connection of `wait_begin`, in autocommit mode.
+        """
         [(poll_ms, valid_ms)] = await self._rows(conn, "wait_advice")
         return poll_ms, valid_ms
 

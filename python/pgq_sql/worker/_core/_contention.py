@@ -7,8 +7,12 @@ from __future__ import annotations
 
 import math
 
-RECENT = 1.0
-"""The seconds for which a notification counts as a possible cause of contention."""
+from .._runtime._outage import jittered
+
+SILENCE = 1.0
+"""A notification after this many seconds without any causes no call of `wait_advice`."""
+RECENT = 60.0
+"""The seconds after its last notification for which the advice applies to a queue."""
 
 
 class Contention:
@@ -20,12 +24,12 @@ class Contention:
         self._valid_until = -math.inf
         self._last_notified_at = -math.inf
         self._has_question = False
-        self._notified_at: dict[str, float] = {}
+        self._recent_until: dict[str, float] = {}
 
     @property
     def polled(self) -> frozenset[str]:
         """The queues that must give up their idle locks. A silent queue delays no producer."""
-        return frozenset(() if self.poll_pause is None else self._notified_at)
+        return frozenset(() if self.poll_pause is None else self._recent_until)
 
     @property
     def ask_at(self) -> float:
@@ -35,18 +39,16 @@ class Contention:
     def add_notification(self, now: float, queue: str) -> None:
         """Record a notification that has just arrived."""
         # The rare jobs of an almost idle worker cause no call.
-        if self._valid_until <= now < self._last_notified_at + RECENT:
+        if self._valid_until <= now < self._last_notified_at + SILENCE:
             self._has_question = True
-        self._last_notified_at = self._notified_at[queue] = now
+        self._last_notified_at = now
+        # Many queues that began to listen together would make their producers wait again.
+        self._recent_until[queue] = now + jittered(RECENT)
 
     def add_advice(self, now: float, poll_ms: int | None, valid_ms: int) -> None:
         """Record the answer of `wait_advice`."""
-        if self.poll_pause is None:
-            recent = {name: at for name, at in self._notified_at.items() if now < at + RECENT}
-            self._notified_at = recent
-        elif poll_ms is None:
-            # If the contention returns, these queues need not each notify again first.
-            self._notified_at = dict.fromkeys(self._notified_at, now)
-            self._last_notified_at = now
+        self._recent_until = {name: end for name, end in self._recent_until.items() if now < end}
+        if self.poll_pause is not None:
+            self._last_notified_at = now  # the time of polling was no silence
         self.poll_pause = None if poll_ms is None else poll_ms / 1000
         self._valid_until, self._has_question = now + valid_ms / 1000, False

@@ -53,7 +53,7 @@ class ListenerEvents(Protocol):
         """Called when the notifications of these queues begin or end."""
 
     def contended(self, queues: Collection[str], poll_pause: float | None) -> None:
-        """Called when polls with this pause replace notifications, and with None afterwards."""
+        """Called with all queues in which polls with this pause now replace notifications."""
 
     def handed_over(self, queues: Collection[str]) -> None:
         """Called when a worker has called `Listener.hand_over`."""
@@ -271,11 +271,9 @@ class _Listening:
         return KEEP_LISTENING
 
     def _set_polled(self, queues: frozenset[str]) -> None:
-        if ended := self._polled - queues:
-            self._listener._events.contended(ended, None)
-        if begun := queues - self._polled:
-            self._listener._events.contended(begun, self._contention.poll_pause)
-        self._polled = queues
+        if queues != self._polled:
+            self._polled = queues
+            self._listener._events.contended(queues, self._contention.poll_pause)
 
     def _update_idle_locks(self, wanted: frozenset[str]) -> None:
         """Acquire the idle locks of the `wanted` queues and release the others."""

@@ -200,9 +200,10 @@ class PollPolicy:
 
     def set_advised_pause(self, seconds: float | None) -> None:
         """Record that polls with this pause replace notifications, or with None no longer do."""
-        self.advised_pause = seconds
-        self.request_poll(OUTDATED)
-        self.pause = self.deferral = 0.0
+        if seconds != self.advised_pause:
+            self.advised_pause = seconds
+            self.request_poll(OUTDATED)
+            self.pause = self.deferral = 0.0
 
     def receive_handover(self) -> None:
         """Stop deferring notifications."""

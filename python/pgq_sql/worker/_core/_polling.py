@@ -117,12 +117,14 @@ class Queues(dict[str, QueuePoller]):
         self._poll_interval = options.poll_interval.total_seconds()
         self._timings = options.timings
         self.load = NotificationLoad()
+        self._advised_pauses: dict[str, float | None] = {}
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
 
     def _add(self, name: str) -> None:
         policy = PollPolicy(self._poll_interval, self._timings)
+        policy.set_advised_pause(self._advised_pauses.get(name))
         self[name] = QueuePoller(name, policy, self._consumers[name])
 
     def policies(self, names: Collection[str]) -> list[PollPolicy]:
@@ -139,6 +141,12 @@ class Queues(dict[str, QueuePoller]):
         self.load.add_notifications(now, len(names))
         for policy in self.policies(names):
             policy.request_poll(reason)
+
+    def advise(self, names: Collection[str], pause: float | None) -> None:
+        """Poll exactly these queues with the advised pause, even after they are created again."""
+        self._advised_pauses = dict.fromkeys(names, pause)
+        for name, poller in self.items():
+            poller.policy.set_advised_pause(self._advised_pauses.get(name))
 
     def plan(
         self,
