@@ -24,6 +24,8 @@ TIMEOUT = 20.0
 RESET_ON_CLOSE = struct.pack("ii", 1, 0)
 NO_ENCRYPTION = {"sslmode": "disable", "gssencmode": "disable"}
 """The proxy can parse only unencrypted traffic."""
+STARTUP = b""
+"""The type of the startup message, which has no type byte."""
 
 
 @dataclass(eq=False)
@@ -158,6 +160,7 @@ class Link:
 
     def _allow_request(self, message: bytes) -> bool:
         text = self._statement(message)
+        self._proxy.observe(self, message[:1] if self._requests else STARTUP, text)
         if text is not None:
             self.seen[text] += 1
         if self.blackholed:
@@ -333,6 +336,9 @@ class Proxy:
     def connections(self) -> int:
         """The number of open connections."""
         return len(self._links)
+
+    def observe(self, link: Link, kind: bytes, statement: bytes | None) -> None:
+        """Let a subclass see each client message's type and SQL before the server does."""
 
     # Internals
 
