@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from .proxy import STARTUP, Link, Proxy
+from support.postgres.proxy import STARTUP, Link, Proxy
 
 QUERY, SYNC, FLUSH = b"Q", b"S", b"H"
 
@@ -57,7 +57,8 @@ class RoundTrips(Proxy):
         number = self._numbers.setdefault(link, len(self._numbers))
         if statement is not None:
             self._pending.setdefault(link, []).append(statement)
-        if kind in (STARTUP, QUERY, SYNC, FLUSH):
+        # Depending on timing, psycopg sends a Flush after a pipeline's Sync. It requests nothing.
+        if kind in (STARTUP, QUERY, SYNC) or (kind == FLUSH and link in self._pending):
             sql = b"; ".join(self._pending.pop(link, []))
             self.seen.append(Trip(number, sql.decode(errors="replace")))
 
