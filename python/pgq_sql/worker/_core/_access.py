@@ -19,6 +19,7 @@ from .._runtime._log import log
 from .._runtime._outage import Outage
 from .._runtime._timings import Timings
 from ._features import Features
+from ._network_delay import NetworkDelay
 from ._session import OwnSession, Session
 
 T = TypeVar("T")
@@ -39,6 +40,7 @@ class DatabaseAccess:
         self.outage = Outage(log, self.watchdog, timings)
         self._long_timeout = CallTimeout(self.watchdog, timings.long_call_timeout)
         self.features = Features(client.schema)
+        self.network_delay = NetworkDelay()
 
     @contextmanager
     def session(self, timeout: float = math.inf) -> Iterator[Session]:
@@ -48,13 +50,13 @@ class DatabaseAccess:
             self.database.borrow() as conn,
             self.call_timeout.guard(conn, timeout) as call,
         ):
-            yield OwnSession(self.database, conn, call)
+            yield OwnSession(self.database, conn, call, self.network_delay)
 
     @contextmanager
     def long_session(self) -> Iterator[Session]:
         """Open a further connection, for calls that may take minutes."""
         with translated(), self.database.connect() as conn, self._long_timeout.guard(conn) as call:
-            yield OwnSession(self.database, conn, call)
+            yield OwnSession(self.database, conn, call, self.network_delay)
 
     @contextmanager
     def connection(self) -> Iterator[Connection]:
