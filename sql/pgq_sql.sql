@@ -40681,8 +40681,8 @@ begin
       round(total::numeric / samples), round(extract(epoch from samples * pause))),
     'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
       'Python workers to 0.10 or later, and call wait_advice in other consumers, or set '
-      'notify => false on their queues. Also look for other programs that send NOTIFY, and for '
-      'an absent synchronous standby.';
+      'notify => false on their queues. Also look for a frozen worker, other programs that send '
+      'NOTIFY, and an absent synchronous standby.';
 end
 $$;
 
