@@ -18,7 +18,7 @@ from bench.harness.contenders import pgmq_file
 from bench.harness.delays import Delays
 from bench.harness.server import ROOT, Server
 from bench.report import page, results, tables
-from bench.scenarios import SCENARIOS, commits, router, steps
+from bench.scenarios import GROUPS, SCENARIOS, commits, router
 
 QUICK_SCALE = 0.05
 
@@ -37,7 +37,6 @@ def environment(server: Server, rounds: int) -> str:
         **{
             name: found for name, found in task_queues.peer_versions().items() if name not in synced
         },
-        **({"DBOS": found} if (found := steps.dbos_version()) else {}),
         **({"Node.js": found, **node.PACKAGES} if (found := node.version()) else {}),
     }
     return (
@@ -50,8 +49,8 @@ def environment(server: Server, rounds: int) -> str:
 
 def matching(pattern: str) -> list[str]:
     """Return the names of the scenarios that an argument of --only selects."""
-    if pattern == commits.GROUP:
-        return [each.name for each in commits.SCENARIOS]
+    if pattern in GROUPS:
+        return GROUPS[pattern]
     if names := [each.name for each in SCENARIOS if fnmatchcase(each.name, pattern)]:
         return names
     raise argparse.ArgumentTypeError(f"no scenario matches {pattern!r}: see --help")
@@ -84,9 +83,9 @@ def parse_options() -> argparse.Namespace:
             parser.error(f"--seconds applies only to the scenarios of `{commits.GROUP}`")
         if not commits.SHORTEST <= options.seconds <= commits.LONGEST:
             parser.error(f"--seconds must be from {commits.SHORTEST} to {commits.LONGEST}")
-    own_servers = options.chosen & {each.name for each in (*commits.SCENARIOS, *router.SCENARIOS)}
-    if Delays.of(options) and own_servers:
-        parser.error(f"{min(own_servers)} starts its own servers, so it takes no delays")
+    fixed = options.chosen & {each.name for each in router.SCENARIOS}.union(*GROUPS.values())
+    if Delays.of(options) and fixed:
+        parser.error(f"{min(fixed)} has its own servers or delays, so it takes no delays")
     return options
 
 
@@ -117,7 +116,8 @@ def main() -> int:
                 traceback.print_exc()
                 continue
             results.save(root, scenario.name, result)
-            print(*lines, sep="\n", flush=True)
+            # A scenario with a single contender has no comparisons.
+            print(*(lines or rounds), sep="\n", flush=True)
             took = f"{time.monotonic() - start:.0f} s, with {result['steal']}% steal time"
             print(f"{scenario.name} took {took}", file=sys.stderr)
     page.write(root)

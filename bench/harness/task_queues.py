@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cache
@@ -20,7 +20,7 @@ from bench.harness import redis_server
 from bench.harness.contenders import our_schema
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.server import ROOT, TIMEOUT, Server
-from bench.harness.task_apps.starts import create_starts
+from bench.harness.task_apps.times import create_times
 from bench.harness.worker_command import WorkerCommand
 from bench.harness.workers import Process
 
@@ -104,10 +104,12 @@ class TaskQueue:
         workers: int = 1,
         *,
         orders_url: str = "",
+        variables: dict[str, str] | None = None,
     ) -> None:
         """Prepare for `jobs` numbered jobs, whose handler sleeps for `sleep` seconds.
 
         With `orders_url`, the handler also logs, and writes a row to that database.
+        All processes get `variables` in their environment.
         """
         self.library = library
         self._stack = stack
@@ -115,7 +117,7 @@ class TaskQueue:
         self.database = None
         if library.on_redis:
             redis = redis_server.temporary_redis(server.delays, synced=library.synced_redis)
-            url, self.server_pid = stack.enter_context(redis)
+            self.url, self.server_pid = stack.enter_context(redis)
         else:
             schema = (
                 our_schema(library.queue_settings, root=library.root)
@@ -123,20 +125,23 @@ class TaskQueue:
                 else ""
             )
             self.database = stack.enter_context(server.database(schema))
-            url = self.database.dsn
+            self.url = self.database.dsn
             self.server_pid = self.database.pid()
-        path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "starts")
-        self.starts = create_starts(path, jobs)
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        self.starts = create_times(folder / "starts", jobs)
+        self.extra_sleep = create_times(folder / "extra_sleep", jobs)
         self._environment = {
             **{k: v for k, v in os.environ.items() if not k.upper().startswith(OVERRIDES)},
             "PYTHONPATH": os.pathsep.join([str(library.root / "python"), str(ROOT)]),
-            "BENCH_URL": url,
+            "BENCH_URL": self.url,
             "BENCH_ORDERS_URL": orders_url,
-            "BENCH_STARTS": str(path),
+            "BENCH_STARTS": str(folder / "starts"),
+            "BENCH_EXTRA_SLEEP": str(folder / "extra_sleep"),
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
             "BENCH_RESULT": str(int(library.has_result)),
             "BENCH_OPTIONS": str(int(library.has_options)),
+            **(variables or {}),
         }
         self.producer = self.start()
 
@@ -166,20 +171,30 @@ class TaskQueue:
                 conn.execute("vacuum analyze")
                 conn.execute("checkpoint")
 
+    def wait_until_started(self, numbers: Iterable[int]) -> None:
+        """Wait until these jobs have started."""
+        deadline = time.monotonic() + TIMEOUT
+        for number in numbers:
+            while not self.starts[number]:
+                self._pause(deadline)
+
     def wait_until_finished(self, jobs: int) -> None:
         """Wait until `jobs` jobs have started and the server has no unfinished job."""
         deadline = time.monotonic() + TIMEOUT
-        waiting = 0  # The lowest number of a job that may not have started.
-        while True:
-            while waiting < jobs and self.starts[waiting]:
-                waiting += 1
-            if waiting == jobs and not self.ask("unfinished"):
-                return
-            if any(process.popen.poll() is not None for process in self._processes):
-                raise RuntimeError(f"a process of {self.library.name} exited")
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"{self.library.name} did not finish its jobs in {TIMEOUT} s")
-            time.sleep(0.005)
+        self.wait_until_started(range(jobs))
+        while self.ask("unfinished"):
+            self._pause(deadline)
+
+    def check_processes(self) -> None:
+        """Fail if the producer or a worker has exited."""
+        if any(process.popen.poll() is not None for process in self._processes):
+            raise RuntimeError(f"a process of {self.library.name} exited")
+
+    def _pause(self, deadline: float) -> None:
+        self.check_processes()
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"{self.library.name} did not finish its jobs in {TIMEOUT} s")
+        time.sleep(0.005)
 
     def cpu_seconds(self) -> float:
         """Return the CPU time of the server, the producer, the workers and their descendants."""

@@ -38,11 +38,6 @@ class Process:
         self.popen.stdin.write(b"%d\n" % jobs)
         return self.next_time(), self.next_time()
 
-    def proceed(self) -> None:
-        """Let a process continue that waits for a line of input."""
-        assert self.popen.stdin
-        self.popen.stdin.write(b"\n")
-
 
 @dataclass(frozen=True)
 class Library:

@@ -103,15 +103,8 @@ TABLES = {
         Line("Warm connection", "task-options", task_options.WARM),
         Line("New connection", "task-options", task_options.NEW),
     ],
-    **{
-        name: [_cost(case, figure, case) for case in cost.CASES]
-        for name, figure in {
-            "server_cpu": cost.SERVER,
-            "total_cpu": cost.TOTAL,
-            "latency": cost.LATENCY,
-            "wal": cost.WAL,
-        }.items()
-    },
+    "server_cpu": [_cost(case, cost.SERVER, case) for case in cost.CASES],
+    "wal": [_cost(case, cost.WAL, case) for case in cost.CASES],
     "pgmq": [
         LIFE,
         Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),
@@ -134,19 +127,6 @@ TABLES = {
         Line("Pick-up latency, `Worker`", "pickup", "Worker, pick-up latency"),
         Line("Pick-up latency, `AsyncWorker`", "pickup", "AsyncWorker, pick-up latency"),
         Line("Enqueue 1,000 jobs in one call", "client", "Client.enqueue_many of 1,000"),
-    ],
-    "steps": [
-        Line(f"{kind.capitalize()} steps", "steps", f"tasks with 5 {kind} steps")
-        for kind in ("no-op", "transactional")
-    ],
-    "transaction": [
-        Line(
-            "Handlers with `job.transaction()`",
-            "transaction",
-            "handlers that insert a row in job.transaction()",
-            "a psycopg loop",
-        ),
-        Line("The same in asyncio", "transaction", "the same in asyncio", "a psycopg loop"),
     ],
     "claimers": [
         Line(f"{n} sessions", "claimers", f"claim and ack of 10, {n} claimers")
@@ -181,14 +161,6 @@ TABLES = {
             "1,000 ready jobs",
         ),
     ],
-    "processes": [
-        Line(
-            "CPU-bound jobs in 2 processes",
-            "processes",
-            "CPU-bound jobs in 2 processes",
-            "1 process",
-        )
-    ],
     "snapshot": [
         Line(
             label,
@@ -203,32 +175,6 @@ TABLES = {
             "rates of ten groups": "Ten groups, each with a rate",
             "ten reused dedup keys": "Ten reused dedup keys",
         }.items()
-    ],
-    "backlog": [
-        Line(
-            "Claims beside 100,000 waiting jobs",
-            "waiting",
-            "claim and ack of 10 beside 100,000 waiting jobs",
-            "no waiting jobs",
-        ),
-        Line(
-            "Dashboard overview, 1,000,000 jobs",
-            "web",
-            "dashboard: overview, 1,000,000 jobs",
-            "1,000 jobs",
-        ),
-        Line(
-            "Dashboard's dead jobs, 1,000,000 jobs",
-            "web",
-            "dashboard: dead jobs, 1,000,000 jobs",
-            "1,000 jobs",
-        ),
-        Line(
-            "Dashboard overview, 1,000 queues",
-            "web",
-            "dashboard: overview, 1,000 queues",
-            "5 queues",
-        ),
     ],
     "router": [
         Line(
@@ -276,11 +222,8 @@ PLOTS = (
     "commands",
     "tasks",
     "server_cpu",
-    "total_cpu",
-    "latency",
     "pgmq",
     "libraries",
-    "steps",
     "claimers",
     "groups",
     "snapshot",

@@ -10,26 +10,31 @@ from bench.scenarios import (
     commits,
     cost,
     disk,
+    distance,
     groups,
     handlers,
     libraries,
     life,
-    processes,
     resources,
     router,
     snapshot,
     steady,
-    steps,
     storage,
     task_cpu,
     task_options,
     tasks,
     transfer,
-    waiting,
     web,
 )
 
+GROUPS = {
+    distance.GROUP: [each.name for each in distance.SCENARIOS],
+    commits.GROUP: [each.name for each in commits.SCENARIOS],
+}
+"""The scenarios that simulate a remote server, by the name that selects them together."""
+
 SCENARIOS = [
+    *distance.SCENARIOS,
     *commits.SCENARIOS,
     *commands.SCENARIOS,
     *tasks.SCENARIOS,
@@ -42,13 +47,10 @@ SCENARIOS = [
     *bare_insert.SCENARIOS,
     *libraries.SCENARIOS,
     *handlers.SCENARIOS,
-    *steps.SCENARIOS,
     *task_cpu.SCENARIOS,
     *task_options.SCENARIOS,
-    *processes.SCENARIOS,
     *groups.SCENARIOS,
     *snapshot.SCENARIOS,
-    *waiting.SCENARIOS,
     *router.SCENARIOS,
     *web.SCENARIOS,
     *storage.SCENARIOS,

@@ -1,15 +1,10 @@
-"""Compares transactional handlers with a psycopg loop, and batch handlers with those of pg-boss.
+"""Compares batch handlers with those of pg-boss.
 
-Both scenarios empty a full queue, and are timed from the start of the worker to the last commit.
+Each worker empties a full queue, and is timed from its start to the last commit.
 
-`transaction`: each job inserts a row and is acked in one transaction, in 8 threads or asyncio
-tasks. The worker otherwise has its default settings. Each thread or task of the loop claims 100
-jobs, and for each sends BEGIN, the insert, `ack` (checking its outcome) and COMMIT. The loop renews
-no leases and has no timeouts.
-
-`batch`: handlers do nothing, and both sides keep finished jobs. pg-boss runs 4 workers in one
-process (`localConcurrency`), with `batchSize: 5000` and `burstWhenBatchFull`. `BatchConsumer` runs
-in 3 workers in one process, or in 1, with `size=1000`, `concurrency=2` and `keep_done`.
+The handlers do nothing, and both sides keep finished jobs. pg-boss runs 4 workers in one process
+(`localConcurrency`), with `batchSize: 5000` and `burstWhenBatchFull`. `BatchConsumer` runs in 3
+workers in one process, or in 1, with `size=1000`, `concurrency=2` and `keep_done`.
 """
 
 from __future__ import annotations
@@ -25,14 +20,6 @@ from bench.harness.workers import Library, available_peers
 
 FILL = 1000
 """The number of jobs in each enqueue call."""
-TRANSACTION = Library(
-    "job.transaction()",
-    schema=lambda: f"{our_schema()} create table effect (job bigint primary key);",
-    program="handlers_main.py",
-)
-LOOP = replace(TRANSACTION, name="psycopg loop")
-ASYNC_TRANSACTION = replace(TRANSACTION, name="asyncio job.transaction()")
-ASYNC_LOOP = replace(TRANSACTION, name="asyncio psycopg loop")
 BATCH = Library(
     "BatchConsumer",
     schema=partial(our_schema, ", keep_done => '1 day'"),
@@ -62,15 +49,6 @@ def jobs_per_second(server: Server, library: Library, jobs: int, finished: str) 
     return jobs / seconds
 
 
-def transactions(server: Server, scale: float) -> Round:
-    """Return the jobs per second of the worker and of the loop."""
-    jobs = FILL * max(1, round(6 * scale))
-    return {
-        library.name: jobs_per_second(server, library, jobs, "effect")
-        for library in shuffled([TRANSACTION, LOOP, ASYNC_TRANSACTION, ASYNC_LOOP])
-    }
-
-
 def batches(server: Server, scale: float) -> Round:
     """Return the jobs per second of each batch handler."""
     jobs = FILL * max(1, round(50 * scale))
@@ -83,16 +61,6 @@ def batches(server: Server, scale: float) -> Round:
 
 
 SCENARIOS = [
-    Scenario(
-        "transaction",
-        transactions,
-        [
-            Row(
-                "handlers that insert a row in job.transaction()", TRANSACTION.name, LOOP.name, 0.6
-            ),
-            Row("the same in asyncio", ASYNC_TRANSACTION.name, ASYNC_LOOP.name, 0.6),
-        ],
-    ),
     Scenario(
         "batch",
         batches,

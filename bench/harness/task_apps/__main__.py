@@ -102,11 +102,16 @@ class Commands:
         self._pool.map(enqueue_share, [range(number, stop, PRODUCERS) for number in reached], 1)
         return stop
 
+    def enqueue_at(self, number: int, due: float) -> float:
+        """Enqueue a job at a monotonic time, or later, and return the time after the call."""
+        time.sleep(max(0, due - time.monotonic()))
+        APP.enqueue(number)
+        return time.monotonic()
+
     def offer_at(self, first: int, *times: float) -> float:
         """Enqueue a job at each monotonic time, or later. The first has the number `first`."""
         for number, due in enumerate(times, first):
-            time.sleep(max(0, due - time.monotonic()))
-            APP.enqueue(number)
+            self.enqueue_at(number, due)
         return first + len(times)
 
     def work(self) -> float:

@@ -10,19 +10,27 @@ from pathlib import Path
 import psycopg
 
 from bench.harness.task_apps import orders
-from bench.harness.task_apps.starts import open_starts
+from bench.harness.task_apps.times import open_times
 
 URL = os.environ["BENCH_URL"]
 ORDERS_URL = os.environ["BENCH_ORDERS_URL"]
 """If set, the task is an ordinary one: it blocks, logs, writes a row and has a timeout."""
-TIMEOUT = timedelta(minutes=5) if ORDERS_URL else None
+TIMEOUT = timedelta(minutes=5) if ORDERS_URL or "BENCH_TIMEOUT" in os.environ else None
 SLEEP = float(os.environ["BENCH_SLEEP"])
-STARTS = open_starts(Path(os.environ["BENCH_STARTS"]))
+STARTS = open_times(Path(os.environ["BENCH_STARTS"]))
+EXTRA_SLEEP = open_times(Path(os.environ["BENCH_EXTRA_SLEEP"]))
+"""The seconds that each job takes beyond a SLEEP that is not zero."""
 ADDRESS = "customer@example.com"
 """The second argument of every call."""
 PROCESSES = int(os.environ["BENCH_PROCESSES"])
 HAS_OPTIONS = bool(int(os.environ["BENCH_OPTIONS"]))
 HAS_RESULT = bool(int(os.environ["BENCH_RESULT"]))
+HAS_TRANSACTION = "BENCH_TRANSACTION" in os.environ
+"""If true, pgq_sql's task runs in job.transaction()."""
+IS_URGENT = "BENCH_URGENT" in os.environ
+"""If true, pgq_sql's single jobs have a higher priority than its backlog."""
+AUTOCOMMIT = "BENCH_AUTOCOMMIT" in os.environ
+"""If true, procrastinate saves the round trips of BEGIN and COMMIT."""
 SLOTS = 16
 """The concurrency of each worker process, if the handler sleeps."""
 
@@ -34,7 +42,7 @@ def handle(number: int, address: str) -> None:
     if ORDERS_URL:
         orders.process(ORDERS_URL, number, address)
     if SLEEP:
-        time.sleep(SLEEP)
+        time.sleep(SLEEP + EXTRA_SLEEP[number])
 
 
 async def async_handle(number: int, address: str) -> None:
@@ -42,7 +50,7 @@ async def async_handle(number: int, address: str) -> None:
     assert address == ADDRESS
     STARTS[number] = time.monotonic()
     if SLEEP:
-        await asyncio.sleep(SLEEP)
+        await asyncio.sleep(SLEEP + EXTRA_SLEEP[number])
 
 
 def count(rows: str) -> int:

@@ -1,4 +1,4 @@
-"""A typed task of pgq_sql, which is bare, has its own options or returns a value.
+"""A typed task of pgq_sql, which is bare or has options, a result or a transaction.
 
 The worker has default settings, except for the concurrency of sleeping handlers.
 """
@@ -8,7 +8,7 @@ from datetime import timedelta
 
 from bench.harness.task_apps import job
 from pgq_sql import Client
-from pgq_sql.tasks import Failure, Tasks
+from pgq_sql.tasks import Failure, Tasks, current_job
 
 PROCESSES = job.PROCESSES
 DAY = timedelta(days=1)
@@ -26,11 +26,20 @@ def handle_with_result(number: int, address: str) -> dict[str, int]:
     return {"receipt": number}
 
 
+def handle_in_transaction(number: int, address: str) -> None:
+    """Run the handler in the transaction that acks the job."""
+    with current_job().transaction():
+        job.handle(number, address)
+
+
 handler: Callable[[int, str], object] = handle_with_result if job.HAS_RESULT else job.handle
+if job.HAS_TRANSACTION:
+    handler = handle_in_transaction
 if job.HAS_OPTIONS:
     task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(handler)
 else:
     task = tasks.task(queue="bench", timeout=job.TIMEOUT)(handler)
+single = task.using(priority=10) if job.IS_URGENT else task
 
 
 def install() -> None:
@@ -39,7 +48,7 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    task.enqueue(number, job.ADDRESS)
+    single.enqueue(number, job.ADDRESS)
 
 
 def fill(jobs: int) -> None:

@@ -11,7 +11,13 @@ from bench.harness.task_apps import job
 PROCESSES = job.PROCESSES
 CONCURRENCY = job.SLOTS if job.SLEEP else 8
 app = procrastinate.App(
-    connector=procrastinate.PsycopgConnector(conninfo=job.URL, min_size=4, max_size=CONCURRENCY)
+    connector=procrastinate.PsycopgConnector(
+        conninfo=job.URL,
+        min_size=4,
+        max_size=CONCURRENCY,
+        # The listener fails if the pool's `kwargs` set autocommit.
+        configure=(lambda conn: conn.set_autocommit(True)) if job.AUTOCOMMIT else None,
+    )
 )
 # An async task saves a thread switch, but must not block.
 task = app.task(name="handle")(job.handle if job.ORDERS_URL else job.async_handle)

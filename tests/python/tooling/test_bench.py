@@ -14,7 +14,7 @@ from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import layout, page, results, tables
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS, commands, commits, cost, steps
+from bench.scenarios import SCENARIOS, commands, commits, cost, distance
 
 
 @pytest.fixture(scope="module")
@@ -112,6 +112,49 @@ def test_lost_or_repeated_receipt_fails_the_run(bench_server):
         commits.verify_receipts(database)
 
 
+def test_remote_workers_are_published_with_their_best_settings(tmp_path):
+    variants = {"pgq_sql": 50, "Celery, one": 40, "Celery, other": 60}
+    for name, figures in {
+        "backlog": variants | {distance.IDEAL: 100},
+        "mixed": variants | {distance.IDEAL: 0},
+        "transaction": {"pgq_sql": 60, distance.HAND_WRITTEN.name: 70},
+    }.items():
+        results.save(tmp_path, f"distance-{name}", {"environment": "", "rounds": [figures]})
+    text, _ = page.render(tmp_path).values()
+    assert {
+        "| Backlog: slot use (%) | 50 | 60 |  |  | 100 |",
+        "| Mixed jobs: p99 wait (ms ↓) | 50 | 40 |  |  | 0 |",
+        "| With `job.transaction()` (%) | 60 |  |  |  | 70 (loop) |",
+    } <= set(text.splitlines())
+
+
+def test_ideal_queue_gives_each_job_the_first_free_slot():
+    assert distance.ideal_waits({0: 10, 1: 3, 2: 1, 4: 1, 7: 1}, slots=2) == [0, 0, 2, 1, 0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["transaction", "mixed", "urgent"])
+def test_remote_workers_are_measured(bench_server, name, monkeypatch):
+    monkeypatch.setattr(distance, "WARM_UP", 0)
+    [case] = (each for each in distance.CASES if each.name == f"distance-{name}")
+    skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
+    expected = {each.name for each in case.contenders if each.library.name not in skipped}
+    assert set(distance.measure(case, bench_server, QUICK_SCALE)) - {distance.IDEAL} == expected
+
+
+def test_versions_and_settings_that_all_runs_share_stand_once(tmp_path):
+    for name, release in ("life-1", "0.8"), ("wal", "0.9"):
+        about = f"Rounds: 3. Versions: Node.js 22.1, pgq_sql {release}. Settings: fsync on."
+        results.save(tmp_path, name, {"environment": about, "rounds": []})
+    text, _ = page.render(tmp_path).values()
+    assert text.strip().split("\n\n")[-4:] == [
+        "Versions in all runs: Node.js 22.1.",
+        "Settings in all runs: fsync on.",
+        "life-1: Rounds: 3. Versions: pgq_sql 0.8.",
+        "wal: Rounds: 3. Versions: pgq_sql 0.9.",
+    ]
+
+
 def test_published_ratios_have_two_significant_digits():
     values = (0.004583, 0.0996, 0.6, 0.996, 1.06, 9.96, 34.21, 127, 1549)
     expected = "0.0046 0.10 0.60 1.0 1.1 10 34 130 1,500"
@@ -175,7 +218,7 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario",
-    [each for each in SCENARIOS if each not in commits.SCENARIOS],
+    [each for each in SCENARIOS if each not in commits.SCENARIOS + distance.SCENARIOS],
     ids=lambda scenario: scenario.name,
 )
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
@@ -184,7 +227,7 @@ def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
         name for row in scenario.rows for name in (row.ours, row.against, row.control) if name
     }
     skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
-    skipped |= set(node.PACKAGES) | (set() if steps.dbos_version() else {steps.DBOS.name})
+    skipped |= set(node.PACKAGES)
     expected = {name for name in expected if name.partition(",")[0] not in skipped}
     measured = scenario.measure(bench_server, QUICK_SCALE)
     assert {name for name in measured if not name.startswith(cost.BUSY)} == expected
