@@ -11,6 +11,7 @@ from typing import Any, LiteralString, NamedTuple
 from psycopg.types.json import Jsonb
 
 from .._db._conninfo import Connection
+from .._db._line_batches import FETCH_ROWS, padded
 from .._db._timeouts import LIFT_TIMEOUTS
 from ..client import Client
 
@@ -129,14 +130,13 @@ class MoveShard:
     @contextmanager
     def export(self, queues: list[str]) -> Iterator[Iterator[str]]:
         """Stream the lines of an export, without the count of what the move copies separately."""
+        query = b"""select case when starts_with(line, '{"type": "end"')
+              then (line::jsonb || '{"omitted": {}}')::text else line end
+            from export_jobs(%s) line"""
         with self.conn.cursor("pgq_move") as cursor:
-            cursor.execute(
-                """select case when starts_with(line, '{"type": "end"')
-                  then (line::jsonb || '{"omitted": {}}')::text else line end
-                from export_jobs(%s) line""",
-                [queues],
-            )
-            yield (line for (line,) in cursor)
+            cursor.itersize = FETCH_ROWS
+            cursor.execute(padded(query), [queues])
+            yield (line for (line,) in cursor if line is not None)
 
     def subscriptions(self, queues: list[str]) -> list[tuple[str, str]]:
         """Return the pattern and the queue of each subscription."""

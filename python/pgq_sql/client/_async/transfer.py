@@ -8,6 +8,7 @@ from psycopg.rows import scalar_row
 
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._line_batches import FETCH_ROWS, padded
 from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
 from .._earlier_schemas import has_flags_of_0004, lines_for_release
@@ -35,15 +36,15 @@ class Transferring(BaseClient):
             for (line,) in await self._rows(conn, "export_jobs", **arguments):
                 yield line
             return
-        call = self._database.statements.call("export_jobs", arguments)
+        text, values = self._database.statements.call("export_jobs", arguments)
         with translated():
             async with self._database.transaction() as own:
                 await own.execute(LIFT_TIMEOUTS)
                 await own.execute("set local client_encoding = 'UTF8'")
                 async with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
-                    await cursor.execute(*with_literals(*call))
-                    while lines := await cursor.fetchmany(100):
-                        for line in lines:
+                    await cursor.execute(*with_literals(padded(text), values))
+                    while lines := await cursor.fetchmany(FETCH_ROWS):
+                        for line in filter(None, lines):
                             yield line
 
     async def import_jobs(
