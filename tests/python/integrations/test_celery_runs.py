@@ -8,16 +8,21 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import timedelta
 from decimal import Decimal
+from itertools import pairwise
+from statistics import median
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 
-from pgq_sql import InvalidState, JobFailed, ResultNotKept, celery
+from pgq_sql import Client, InvalidState, JobFailed, ResultNotKept, celery
+from pgq_sql._schema._install import migrate
 from pgq_sql.celery import App, Task, shared_task
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain, eager
+from support.postgres.round_trips import RoundTrips
 from support.postgres.servers import wait_until
+from support.worker.workers import states
 
 
 @pytest.fixture(autouse=True)
@@ -554,3 +559,47 @@ class TestDefaultBase:
             app.Task = Task
         with pytest.raises(TypeError, match="must be a subclass"):
             App(tasks, task_cls=dict)
+
+
+class TestReadOfTheRetryState:
+    @pytest.mark.usefixtures("tasks")
+    def test_it_adds_one_round_trip_to_a_job(self, database):
+        totals = []
+        with RoundTrips(database) as trips, Client(trips.dsn) as counted:
+            own = Tasks(counted)
+
+            @App(own).task
+            def count():
+                totals.append(trips.total)
+
+            for _ in range(15):
+                count.delay()
+            own.worker(concurrency=1, prefetch=0, listen=False, report_interval=None).run(
+                until_idle=True
+            )
+        # The median leaves out new connections and the preparation of statements.
+        assert median(after - before for before, after in pairwise(totals)) == 2, str(trips)
+
+    def test_a_running_worker_follows_a_downgrade_and_an_upgrade(
+        self, app, tasks, client, database, conn
+    ):
+        runs = []
+
+        @app.task(bind=True)
+        def twice(self, release):
+            state = release != "0006" and client.get_retry_state(current_job().job_id)
+            runs.append((self.request.retries, bool(state)))
+            if not self.request.retries:
+                raise self.retry(countdown=0)
+
+        def run_on(release):
+            runs.clear()
+            migrate(database, to=release, downgrade=release == "0006")
+            twice.delay(release)
+            wait_until(lambda: not states(conn))
+            return runs
+
+        with running(tasks.worker()):
+            assert run_on("head") == [(0, False), (1, True)]
+            assert run_on("0006") == [(0, False), (1, False)]
+            assert run_on("0007") == [(0, False), (1, True)]

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-from ...client import AsyncClient, Client
-from ...client._internal import database_of
+from weakref import WeakSet
+
+from psycopg.errors import UndefinedFunction
+
+from ..._db._statements import Values
+from ...client._internal import Database, Row
+from ...errors import NotAllowed, VersionMismatch
 
 _FUNCTIONS = ("get_progress", "get_retry_state", "save_retry_state")
 
@@ -17,8 +22,20 @@ select callable.n from (
     and pg_catalog.has_function_privilege(p.oid, 'execute')
 ) callable"""
 
+# Their absence is not remembered: after an upgrade, another worker may save a state at once.
+_with_functions: WeakSet[Database] = WeakSet()
 
-def has_retry_state(client: Client | AsyncClient) -> bool:
-    """Return whether the schema has the functions, and the role may call them."""
-    names: dict[str, object] = {"schema": client.schema, "functions": " ".join(_FUNCTIONS)}
-    return database_of(client).select(None, _COUNT_CALLABLE, names) == [(len(_FUNCTIONS),)]
+
+def select_retry_state(database: Database, query: str, values: Values) -> list[Row] | None:
+    """Run a query that reads a retry state. Return None if the schema or role lacks a function."""
+    if database in _with_functions:
+        try:
+            return database.select(None, query, values)
+        except (VersionMismatch, UndefinedFunction, NotAllowed):
+            _with_functions.discard(database)  # a downgrade or a revoked privilege
+    names: Values = {"schema": database.schema, "functions": " ".join(_FUNCTIONS)}
+    if database.select(None, _COUNT_CALLABLE, names) != [(len(_FUNCTIONS),)]:
+        return None
+    if database.current is None:  # otherwise a failed query could abort a test's transaction
+        _with_functions.add(database)
+    return database.select(None, query, values)
