@@ -151,6 +151,11 @@ def _text(name: str, value: object) -> str:
     return str.__str__(value)
 
 
+def text_array(values: Iterable[str]) -> list[str]:
+    """Return the value for a query's `text[]` parameter. The strings may be members of an enum."""
+    return [_text("each name", value) for value in values]
+
+
 def _integer(name: str, value: object) -> int:
     if not isinstance(value, int):
         raise _type_error(name, "int", value)

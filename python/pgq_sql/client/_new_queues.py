@@ -1,4 +1,4 @@
-"""The order in which declared queues are created, and the hints for queues that are missing."""
+"""The order in which declared queues are created, and the errors for queues that are missing."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
+from .._db._caller_transaction import Joinable
+from .._db._statements import text_array
 from .._sql_interface._catalog import CAPABILITIES
 from .._sql_interface._error_fields import SAME_SHARD, violated_constraint
 from ..errors import InvalidArgument, NotAllowed, QueueNotFound
+from ._sync.database import Database
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
 """The keyword arguments of `Client.create_queue`, by queue."""
@@ -23,6 +26,15 @@ SERVE_HINT = (
     "If no task has the queue as its own, also name it in a worker's --queue, together with that"
     " worker's other queues."
 )
+
+# Workers may call this function on every release, whereas they may not read the view of queues.
+_FIND_EACH = "select {schema}.next_run_at(q) is null from pg_catalog.unnest(%(queues)s::text[]) q"
+
+
+def require_queues(database: Database, queues: Iterable[str], conn: Joinable | None) -> None:
+    """Raise QueueNotFound for the first queue that is missing. This takes one statement."""
+    if names := text_array(queues):
+        database.select(conn, _FIND_EACH, {"queues": names})
 
 
 @contextmanager

@@ -23,7 +23,8 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from .._db._job_options import check_type
 from .._schema import _install
 from .._schema._releases import BASE
-from ..client._new_queues import creation_order
+from ..client._internal import database_of
+from ..client._new_queues import creation_order, require_queues
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._option_faults import option_faults
 from ..tasks._registry import QUEUE_KEYWORDS
@@ -242,13 +243,20 @@ def _schema_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning
 
 
 def _queue_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning]:
-    for name in _queues.declared():
+    def any_is_missing(*names: str) -> bool:
         try:
             with transaction.atomic(connection.alias):
-                client.next_run_at(name, conn=connection)
+                require_queues(database_of(client), names, connection)
         except NotAllowed:
-            return
+            return False  # this role cannot find out
         except QueueNotFound:
+            return True
+        return False
+
+    declared = _queues.declared()
+    # Each start of a worker runs this check, so the usual case takes one query.
+    if any_is_missing(*declared):
+        for name in filter(any_is_missing, declared):
             yield checks.Warning(
                 f"queue {name} is declared, but unknown in database {connection.alias!r}",
                 hint=f"Run {migrate_command(connection.alias)}.",

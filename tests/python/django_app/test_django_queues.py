@@ -87,3 +87,24 @@ def test_retry_for_replaces_the_default_retry_settings(project, conn):
     assert "Changed" not in done.stdout
     query = "select max_attempts, retry_delay from pgq_sql.queues where queue = 'mail'"
     assert conn.execute(query).fetchone() == (42, timedelta(seconds=1))
+
+
+def test_the_checks_take_as_many_queries_for_any_number_of_queues(project):
+    project.write("shop/tasks.py", TASKS)
+    done = project.script("""
+        from django.core import checks
+        from django.core.management import call_command
+        from django.db import connection
+        from django.test.utils import CaptureQueriesContext
+        from pgq_sql.django import tasks
+
+        for names in "a", "bcdef":
+            for name in names:
+                tasks.queue(name)
+            call_command("migrate", verbosity=0)
+            with CaptureQueriesContext(connection) as queries:
+                checks.run_checks(databases=["default"])
+            print(len(queries))
+    """)
+    few, many = map(int, done.stdout.split())
+    assert few == many > 0

@@ -26,6 +26,7 @@ from support.commands.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
 from support.install import install_methods
 from support.integrations.web import all_pages, submit
 from support.postgres.cluster import routed_cluster
+from support.postgres.round_trips import RoundTrips
 from support.postgres.servers import wait_until
 
 HOUR = timedelta(hours=1)
@@ -329,3 +330,13 @@ def test_the_async_client_finds_the_same_shards(cluster, client):
             return await routed.list_shards(), await routed.queue_shard("q1")
 
     assert asyncio.run(main()) == (client.list_shards(), client.queue_shard("q1"))
+
+
+def test_a_worker_finds_the_shards_of_all_queues_in_one_round_trip(cluster, client):
+    with (
+        RoundTrips(cluster.dsn) as trips,
+        Client(trips.dsn) as counted,
+        pytest.raises(InvalidArgument, match="on one shard"),
+    ):
+        Worker(counted, dict.fromkeys(QUEUES, print), find_shard=True).run()
+    assert sum("queue_shard(" in trip.sql for trip in trips.seen) == 1, str(trips)

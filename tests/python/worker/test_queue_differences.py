@@ -154,3 +154,16 @@ def test_the_settings_of_the_session_do_not_matter(start, database, session):
     with Client(make_conninfo(database, **session)) as other:
         (warning,) = start(other, keep_dead=14 * DAY, policy="singleton", dead_group="block")
     assert differing(warning) == {"policy", "dead_group"}
+
+
+@pytest.mark.parametrize("second", ["2 hours", "soon"])
+def test_each_queue_is_compared_with_its_own_declaration(client, caplog, second):
+    tasks = declaring(client)
+    for queue, limit in {"a": "1 hour", "b": second, "c": "3 hours"}.items():
+        client.create_queue(queue, max_run_time=HOUR)
+        tasks.queue(queue, options={"max_run_time": limit})
+    tasks.queue("missing", retry_for=DAY, options={"max_run_time": "never"})
+    tasks.worker(queues=["q"]).run(until_idle=True)
+    of_b, of_c = caplog.messages
+    assert of_b.startswith("queue b: could not" if second == "soon" else "queue b: differs")
+    assert of_c.endswith("pgq alter c --max-run-time=3h")

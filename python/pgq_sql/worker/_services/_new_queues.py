@@ -7,20 +7,17 @@ from contextlib import AbstractContextManager, nullcontext
 
 from ..._db._conninfo import Connection
 from ...client import Client
-from ...client._new_queues import creation_order, may_not_create
+from ...client._new_queues import QueueSettings, creation_order, may_not_create
 from ...errors import NotAllowed, QueueNotFound
+from .._core._access import DatabaseAccess
+from .._core._features import Feature
 from .._job._consumers import is_pattern
 from .._options import Options
 from .._runtime._log import log
 
 
-def create_queues(
-    client: Client,
-    queues: Iterable[str],
-    options: Options,
-    connection: Callable[[], AbstractContextManager[Connection | None]] = nullcontext,
-) -> None:
-    """Create the missing queues of a worker. Only a missing queue requires a privilege."""
+def needed_queues(queues: Iterable[str], options: Options) -> QueueSettings:
+    """Return the queues that a worker serves, declares or schedules jobs in, in creation order."""
     names = [name for name in queues if not is_pattern(name)]
     for one in options.schedules:
         names.append(one.queue)
@@ -29,7 +26,25 @@ def create_queues(
                 names.append(follow_up)
     settings = options.tasks.queue_settings if options.tasks else {}
     defaults = options.tasks.queue_defaults if options.tasks else {}
-    for name, arguments in creation_order(names, settings, defaults).items():
+    return creation_order(names, settings, defaults)
+
+
+def without_existing(access: DatabaseAccess, queues: QueueSettings) -> QueueSettings:
+    """Leave out the queues that exist, if the worker can find them with one call."""
+    if Feature.COMBINED_CALL not in access.features:
+        return queues
+    with access.session() as session:
+        existing = {name for _, name, _ in session.call("poll_queues", queues=list(queues))}
+    return {name: arguments for name, arguments in queues.items() if name not in existing}
+
+
+def create_queues(
+    client: Client,
+    queues: QueueSettings,
+    connection: Callable[[], AbstractContextManager[Connection | None]] = nullcontext,
+) -> None:
+    """Create those queues that are missing. Only a missing queue requires a privilege."""
+    for name, arguments in queues.items():
         try:
             with connection() as conn:
                 if client.create_queue(name, **arguments, conn=conn):

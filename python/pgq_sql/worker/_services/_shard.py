@@ -6,18 +6,24 @@ import time
 from collections.abc import Callable, Collection
 from typing import TypeAlias
 
+from ..._db._statements import text_array
 from ...client import Client
+from ...client._internal import database_of
 from ...errors import InvalidArgument
 from ...models import ShardAddress
 from .._job._consumers import is_pattern
 from .._options import Options, Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage
-from ._new_queues import create_queues
+from ._new_queues import create_queues, needed_queues
 
 STOP_CHECK_INTERVAL = 0.05
 Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
 """A worker's shard, and those of its schedules whose queues are on that shard."""
+
+_SHARDS = """\
+select queue, s.shard, s.conninfo, s.schema
+from pg_catalog.unnest(%(queues)s::text[]) queue, {schema}.queue_shard(queue) s"""
 
 
 def find_placement(
@@ -42,10 +48,8 @@ def find_placement(
 def _look_up(router: Client, queues: Collection[str], options: Options) -> Placement | None:
     if not router.is_router():
         return None
-    found = {}
-    for queue in queues:
-        if not is_pattern(queue) and (shard := router.queue_shard(queue)):
-            found[shard] = queue
+    named = [queue for queue in queues if not is_pattern(queue)]
+    found = {shard: queue for queue, shard in _shards(router, named).items()}
     if not found:
         raise InvalidArgument(
             "a queue pattern does not identify a shard",
@@ -60,12 +64,18 @@ def _look_up(router: Client, queues: Collection[str], options: Options) -> Place
     (shard,) = found
     if options.create_queues:
         # The router places each queue, including those of schedules on other shards.
-        create_queues(router, queues, options)
+        create_queues(router, needed_queues(queues, options))
     log.info("connecting to shard %d", shard.shard)
     local = []
+    shards = _shards(router, [schedule.queue for schedule in options.schedules])
     for schedule in options.schedules:
-        if router.queue_shard(schedule.queue) == shard:
+        if shards[schedule.queue] == shard:
             local.append(schedule)
         else:
             log.info("schedule %s: skipped, because its queue is on another shard", schedule.name)
     return shard, tuple(local)
+
+
+def _shards(router: Client, queues: Collection[str]) -> dict[str, ShardAddress]:
+    rows = database_of(router).query(_SHARDS, queues=text_array(queues)) if queues else []
+    return {queue: ShardAddress(*address) for queue, *address in rows}
