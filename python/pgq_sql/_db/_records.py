@@ -63,6 +63,12 @@ def server_encoding(conn: AnyConnection) -> str:
     return (conn.pgconn.parameter_status(b"server_encoding") or b"UTF8").decode()
 
 
+def statement_codec(conn: AnyConnection) -> str:
+    """Return the Python codec for the text of a statement."""
+    # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
+    return "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding
+
+
 def as_records(statement: bytes, values: Mapping[str, object]) -> tuple[str, Texts]:
     """Rewrite a statement and its arguments. `Reader` reads the result."""
     statement, values = with_literals(statement, values)

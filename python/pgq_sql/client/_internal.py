@@ -16,17 +16,15 @@ from ._async.database import Database as AsyncDatabase
 from ._async.isolation import keeps_snapshot as async_keeps_snapshot
 from ._async.isolation import read_committed as async_read_committed
 from ._loop_connector import LoopConnector, running_loop
-from ._sync.connections import Source
 from ._sync.connector import Guard
 from ._sync.database import Database, Row
-from ._sync.isolation import keeps_snapshot, queue_transaction, read_committed
+from ._sync.isolation import keeps_snapshot, read_committed
 from ._waiting import current_hook, default_wait_hooks, wait_hook
 
 __all__ = [
     "AsyncDatabase",
     "Database",
     "Row",
-    "Source",
     "async_keeps_snapshot",
     "async_read_committed",
     "autocommitting",
@@ -38,7 +36,6 @@ __all__ = [
     "for_worker",
     "joining",
     "keeps_snapshot",
-    "queue_transaction",
     "read_committed",
     "running_loop",
     "running_on",

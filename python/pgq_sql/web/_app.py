@@ -119,7 +119,10 @@ class Dashboard:
     async def _prepare(self, request: Request) -> None:
         """Fill `request.state` for the routes, or raise an error if the request is not allowed."""
         state = request.state
-        state.client = self._client
+        # A form's values must not appear in the text of a statement, which the server can log.
+        state.client = (
+            self._client if _is_change(request.scope) else _database.sending_literals(self._client)
+        )
         state.hide_payloads = self._hide_payloads
         state.csrf_token = _security.csrf_token(request)
         state.allowed = set()
@@ -131,10 +134,11 @@ class Dashboard:
 
     async def _check_access(self, request: Request) -> None:
         state, functions = request.state, [action.function for action in ACTIONS]
+        reader = _database.sending_literals(self._client)
         state.access = await run_in_threadpool(
-            _database.check_access, self._client, functions, self._read_only
+            _database.check_access, reader, functions, self._read_only
         )
-        state.missing_shards = await run_in_threadpool(missing_shards, self._client)
+        state.missing_shards = await run_in_threadpool(missing_shards, reader)
         state.allowed = {action.name for action in ACTIONS if not action.obstacle(state.access)}
 
 

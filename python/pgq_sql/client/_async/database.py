@@ -19,7 +19,7 @@ from ..._db._caller_transaction import AsyncJoinable, Current, async_default_of,
 from ..._db._conninfo import AsyncPool, LateDsn, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
-from ..._db._records import Reader, as_records, is_utf8, server_encoding
+from ..._db._records import Reader, as_records, is_utf8, server_encoding, statement_codec
 from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
@@ -246,7 +246,7 @@ class Database:
                 if first:
                     with translated():
                         await AsyncCursor(own).execute(
-                            text.decode().encode(_codec(own)), prepare=False
+                            text.decode().encode(statement_codec(own)), prepare=False
                         )
                 yield
             return
@@ -425,7 +425,9 @@ class Database:
                 return await self._cursor(conn).execute(*with_literals(text, values), binary=True)
             statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
             cursor = AsyncCursor(conn, row_factory=self.reader.row_maker)
-            return await cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
+            return await cursor.execute(
+                statement.encode(statement_codec(conn)), arguments, binary=True
+            )
 
     def _cursor(self, conn: AsyncConnection[Any]) -> AsyncCursor[Row]:
         # conn.cursor() would use the caller's cursor and row factories.
@@ -433,8 +435,3 @@ class Database:
         for oid, loader in self._loaders:
             cursor.adapters.register_loader(oid, loader)
         return cursor
-
-
-def _codec(conn: AsyncConnection[Any]) -> str:
-    # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
-    return "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding

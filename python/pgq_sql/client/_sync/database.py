@@ -19,7 +19,7 @@ from ..._db._caller_transaction import Current, Joinable, default_of, joined
 from ..._db._conninfo import LateDsn, Pool, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
-from ..._db._records import Reader, as_records, is_utf8, server_encoding
+from ..._db._records import Reader, as_records, is_utf8, server_encoding, statement_codec
 from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
@@ -245,7 +245,9 @@ class Database:
             with own.transaction():
                 if first:
                     with translated():
-                        Cursor(own).execute(text.decode().encode(_codec(own)), prepare=False)
+                        Cursor(own).execute(
+                            text.decode().encode(statement_codec(own)), prepare=False
+                        )
                 yield
             return
         try:
@@ -413,7 +415,7 @@ class Database:
                 return self._cursor(conn).execute(*with_literals(text, values), binary=True)
             statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
             cursor = Cursor(conn, row_factory=self.reader.row_maker)
-            return cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
+            return cursor.execute(statement.encode(statement_codec(conn)), arguments, binary=True)
 
     def _cursor(self, conn: Connection[Any]) -> Cursor[Row]:
         # conn.cursor() would use the caller's cursor and row factories.
@@ -421,8 +423,3 @@ class Database:
         for oid, loader in self._loaders:
             cursor.adapters.register_loader(oid, loader)
         return cursor
-
-
-def _codec(conn: Connection[Any]) -> str:
-    # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
-    return "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding

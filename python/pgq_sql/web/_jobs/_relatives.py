@@ -22,7 +22,7 @@ def blocked_by(request: Request, job: Row) -> Row | None:
     links = client_of(request).job_links(job_id, MAX_LINKS)
     # A job that has ended can keep its link to a job that no longer waits for it.
     source = """unnest(%(ids)s::bigint[]) id, {schema}.get_job(id)
-      where state in ('waiting', 'suspended') and (%(live)s or waits_for = %(id)s::bigint)"""
+      where state in ('waiting', 'suspended') and (%(live)s::bool or waits_for = %(id)s::bigint)"""
     ids = [link.job_id for link in links if link.waits_for == job_id]
     live = job["state"] not in _ENDED
     waiting = select(request, ["job_id"], source, ids=ids, live=live, id=job_id) if ids else []

@@ -1,0 +1,131 @@
+"""The round trips and the timeout of the dashboard's queries, on each kind of connection."""
+
+from contextlib import ExitStack
+from datetime import timedelta
+
+import psycopg
+import pytest
+from psycopg.conninfo import make_conninfo
+from psycopg_pool import ConnectionPool
+from starlette.routing import Route
+from starlette.testclient import TestClient
+
+from pgq_sql.web import create_app
+from pgq_sql.web._routes import ROUTES
+from support.fixtures import dbname_of
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.round_trips import RoundTrips
+
+MAX_TRIPS = {
+    "/": 8,
+    "/queues": 7,
+    "/queue?name=q": 13,
+    "/group?queue=q&group_key=g": 7,
+    "/tasks": 6,
+    "/schedules": 5,
+    "/workers": 4,
+    "/jobs": 17,
+    "/jobs/{job_id}": 25,
+    "/retrying": 6,
+    "/dead": 6,
+}
+
+needs_pgbouncer = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
+
+
+def opened(conninfo, **options):
+    return TestClient(create_app(conninfo, auth=lambda _: True, **options))
+
+
+@pytest.fixture
+def job_id(client):
+    """A job on which another depends. Each page also has several rows to show."""
+    client.create_queue("other")
+    for queue in ("q", "other"):
+        client.schedule(queue, queue, cron="0 0 29 2 *")
+        client.enqueue_many(queue, range(5))
+        dead, retrying, _running = client.claim(queue, "w", n=3)
+        client.dead_letter(dead.job_id, dead.token, error="failed")
+        client.retry(retrying.job_id, retrying.token, error="failed", delay=timedelta(hours=1))
+        client.enqueue(queue, group_key="g")
+    first = client.enqueue("q").job_id
+    client.enqueue("q", depends_on=[first])
+    return first
+
+
+def test_every_page_has_a_limit():
+    routes = [route for route in ROUTES if isinstance(route, Route)]
+    pages = {route.path for route in routes if route.methods == {"GET", "HEAD"}}
+    assert pages == {url.partition("?")[0] for url in MAX_TRIPS}
+
+
+@pytest.mark.parametrize("kind", ["dsn", "pool", "LATIN1"])
+def test_round_trips_of_each_page(database, job_id, kind):
+    with RoundTrips(database) as trips, ExitStack() as stack:
+        dsn = trips.to(client_encoding="LATIN1") if kind == "LATIN1" else trips.dsn
+        pool = kind == "pool" and stack.enter_context(ConnectionPool(dsn, min_size=1, open=False))
+        web = stack.enter_context(opened(pool or dsn))
+        web.get("/workers")  # connects
+        for url, limit in MAX_TRIPS.items():
+            trips.clear()
+            assert web.get(url.format(job_id=job_id)).status_code == 200, url
+            assert 0 < trips.total <= limit, f"{url}\n{trips}"
+
+
+@needs_pgbouncer
+@pytest.mark.usefixtures("client")
+def test_the_timeout_applies_behind_a_pooler_and_reaches_no_other_client(server, database, conn):
+    # With one server session, the other client would see a leaked setting.
+    with Pgbouncer(server, size=1) as pooler:
+        dsn = pooler.dsn(dbname_of(database))
+        with opened(dsn, statement_timeout=0.05) as web, conn.transaction():
+            conn.execute("lock pgq_sql.job")
+            assert web.get("/jobs").status_code == 504
+        with opened(dsn) as web, psycopg.connect(dsn, autocommit=True) as other:
+            assert web.get("/jobs").status_code == 200
+            show = "show statement_timeout"
+            assert other.execute(show).fetchone() == conn.execute(show).fetchone()
+
+
+@pytest.mark.parametrize("url", ["/queue/pause?name=q", "/group/limits?queue=q&group_key=g"])
+@pytest.mark.usefixtures("client")
+def test_the_timeout_applies_to_actions(database, conn, url):
+    with opened(database, statement_timeout=0.2) as web, conn.transaction():
+        web.get("/workers")
+        conn.execute("lock pgq_sql.queue")
+        form = {"csrf_token": web.cookies["pgq_csrf"], "rate_limit": "5"}
+        assert web.post(url, data=form, follow_redirects=False).status_code == 504
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+def test_a_failed_query_leaves_a_pools_connection_unchanged(database, autocommit):
+    kwargs = {"autocommit": autocommit}
+    with ConnectionPool(database, min_size=1, open=False, kwargs=kwargs) as pool:
+        with pool.connection() as before:
+            pass
+        with opened(pool) as web:
+            assert web.get("/queue?name=missing").status_code == 404
+        with pool.connection() as after:
+            assert (after, after.autocommit) == (before, autocommit)
+
+
+@pytest.mark.parametrize(
+    "setting",
+    ["standard_conforming_strings=on", "standard_conforming_strings=off", "client_encoding=SJIS"],
+)
+def test_filter_values_can_contain_any_characters(database, client, setting):
+    keys = ["'; select 1 --", "\\'", "%s %(filter)s $1", "表' ä"]
+    ids = {key: client.enqueue("q", group_key=key).job_id for key in keys}
+    with opened(make_conninfo(database, options=f"-c{setting}")) as web:
+        for key in keys:
+            page = web.get("/jobs", params={"queue": "q", "group_key": key})
+            assert [one for one in keys if f'id="job-{ids[one]}"' in page.text] == [key]
+
+
+def test_a_forms_values_are_not_in_the_text_of_a_statement(proxy, client):
+    job_id = client.enqueue("q").job_id
+    with opened(proxy.dsn) as web:
+        web.get("/workers")
+        form = {"csrf_token": web.cookies["pgq_csrf"], "value": '"confidential"'}
+        assert web.post(f"/jobs/{job_id}/signal?name=paid", data=form).status_code == 200
+    assert (proxy.count(".signal("), proxy.count("confidential")) == (1, 0)
