@@ -12,6 +12,7 @@ from pgq_sql import Client, Worker
 from support.fixtures import CHOICE
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import install, wait_until
+from support.postgres.sql import scalar
 from support.worker.workers import (
     NEVER,
     WAIT_TIMEOUT,
@@ -76,6 +77,39 @@ def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypa
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         client.enqueue("q")
         record.wait(1)
+
+
+@pytest.mark.usefixtures("sweeps")
+def test_an_unreachable_listener_is_no_outage(
+    client, conn, database, tmp_path, monkeypatch, caplog
+):
+    set_timings(monkeypatch, first_report=0.05, max_backoff=0.1)
+    caplog.set_level(logging.INFO, "pgq_sql.worker")
+    record, often = Record(), timedelta(seconds=0.05)
+    intervals = {"poll_interval": often, "report_interval": often}
+    worker = Worker(
+        client,
+        {"q": record},
+        listener_dsn=f"host={tmp_path}",
+        sweep_interval=timedelta(seconds=1),
+        **intervals,
+    )
+    last_sweep = "select last_value from pgq_sql.last_sweep"
+    with running(worker):
+        wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
+        swept = scalar(conn, last_sweep)
+        conn.execute("delete from pgq_sql.worker_report")
+        client.enqueue("q")
+        record.wait(1)
+        wait_until(client.list_workers, WAIT_TIMEOUT)
+        wait_until(lambda: scalar(conn, last_sweep) != swept, WAIT_TIMEOUT)
+        assert worker.health().ready
+
+        worker._options = replace(worker._options, listener_dsn=database)
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
+    [warning] = messages(caplog.records, logging.WARNING)
+    assert warning.startswith("cannot listen, falling back to polling: OperationalError")
+    assert "listening resumed" in messages(caplog.records, logging.INFO)
 
 
 def test_stops_during_probe(client, elsewhere, monkeypatch):

@@ -23,7 +23,7 @@ from ...errors import VersionMismatch
 from .._runtime._channels import ENDED_CHANNEL, PROBE_CHANNEL, QUEUES_CHANNEL
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from .._runtime._outage import UNREACHABLE, one_line
+from .._runtime._outage import UNREACHABLE, backoff, one_line
 from ._access import DatabaseAccess
 from ._contention import Contention
 from ._features import Feature
@@ -79,6 +79,9 @@ class Listener:
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
+        self._was_listening = False
+        self._own_failures = 0
+        """The consecutive connection errors while the worker could reach the database."""
         # Wake the thread through a socket, which it can select on together with the connection.
         with _fork.lock:
             self._wakeup_reader, self._wakeup_writer = socket.socketpair()
@@ -132,12 +135,52 @@ class Listener:
                 except UnknownLocks:
                     continue
                 except UNREACHABLE as error:
-                    self._sleep(self._access.outage.failed("listener", error))
+                    self._recover(error)
                 except Exception as error:
-                    if not self._failure_logged:
-                        self._failure_logged = True
-                        log.warning("cannot listen, falling back to polling: %s", one_line(error))
+                    self._warn(error)
                     self._sleep(self._access.timings.listen_retry)
+
+    def _recover(self, error: Exception) -> None:
+        """Wait before the next connection. Only a failure of the worker's pool is an outage."""
+        log.debug("listener: %s", one_line(error))
+        was_listening, self._was_listening = self._was_listening, False
+        if self._wait_for_database():
+            self._own_failures = 0
+            return
+        self._own_failures += 1
+        # A single failure to connect can be the last moment of an outage.
+        if was_listening or self._own_failures > 1:
+            self._warn(error)
+        self._sleep(backoff(self._own_failures, self._access.timings))
+
+    def _wait_for_database(self) -> bool:
+        """Wait until the worker's pool reaches the database, and return whether it had failed.
+
+        An idle worker would otherwise notice an outage only at its next poll.
+        """
+        has_failed = False
+        while not self._closed:
+            try:
+                with self._access.connection() as conn:
+                    conn.execute("select 1")
+            except Exception as error:
+                has_failed = True
+                self._sleep(self._access.outage.failed("listener", error))
+            else:
+                self._access.outage.recovered("listener")
+                break
+        return has_failed
+
+    def _warn(self, error: Exception) -> None:
+        if not self._failure_logged and not self._closed:
+            self._failure_logged = True
+            log.warning("cannot listen, falling back to polling: %s", one_line(error))
+
+    def _probe_succeeded(self) -> None:
+        if self._failure_logged:
+            log.info("listening resumed")
+        self._failure_logged, self._own_failures = False, 0
+        self._was_listening = True
 
     def _sleep(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds
@@ -224,7 +267,6 @@ class _Listening:
     def _ping(self) -> None:
         with self._call_timeout():
             self._conn.execute("select 1")
-        self._access.outage.recovered("listener")
 
     def _probe(self, selector: selectors.BaseSelector) -> None:
         """Check that notifications arrive on this connection before taking any idle lock.
@@ -246,7 +288,7 @@ class _Listening:
         with self._call_timeout():
             self._conn.execute(sql.SQL("unlisten {}").format(sql.Identifier(PROBE_CHANNEL)))
         if received:
-            listener._failure_logged = False
+            listener._probe_succeeded()
         elif not listener._closed:
             raise psycopg.NotSupportedError(
                 "the test notification did not arrive; behind a pooler, set listener_dsn"

@@ -26,6 +26,12 @@ def jittered(seconds: float) -> float:
     return seconds * random.uniform(0.75, 1.25)  # noqa: S311
 
 
+def backoff(failures: int, timings: Timings) -> float:
+    """Return the seconds to wait after this many consecutive failures."""
+    pause = timings.first_backoff * 2 ** (min(failures, 10) - 1)
+    return jittered(min(pause, timings.max_backoff))
+
+
 def one_line(error: BaseException) -> str:
     """Format an exception as a single log line."""
     details = (error.detail, error.hint) if isinstance(error, PgqError) else ()
@@ -82,8 +88,7 @@ class Outage:
             self._was_denied = is_denied
             self.cause = f"{self._denial if is_denied else 'the database is unavailable'}: {cause}"
             failures = self._failures[component] = self._failures.get(component, 0) + 1
-        pause = self._timings.first_backoff * 2 ** (min(failures, 10) - 1)
-        return jittered(min(pause, self._timings.max_backoff))
+        return backoff(failures, self._timings)
 
     def recovered(self, component: str) -> None:
         """Record a successful call. The outage ends when every component has recovered."""
