@@ -86,9 +86,10 @@ def _rewritten(statement: bytes, in_base64: frozenset[str]) -> str:
     def rewrite(found: re.Match[str]) -> str:
         argument = f"cast({found[0]} as text)" if found[1] else found[0]
         if found[1] in in_base64:
-            # The result would otherwise take the collation "C" from the encoding's name.
+            # The result would otherwise take the collation "C" from the encoding's name. A COLLATE
+            # clause would override the collation of a column, which a plain argument does not.
             converted = f"pg_catalog.convert_from(pg_catalog.decode({argument}, 'base64'), 'UTF8')"
-            return f'({converted} collate pg_catalog."default")'
+            return f"pg_catalog.textin(pg_catalog.textout({converted}))"
         return argument
 
     call = ARGUMENT_OR_PERCENT.sub(rewrite, statement.decode())

@@ -1,5 +1,6 @@
 """The round trips and the timeout of the dashboard's queries, on each kind of connection."""
 
+import secrets
 from contextlib import ExitStack
 from datetime import timedelta
 
@@ -10,6 +11,8 @@ from psycopg_pool import ConnectionPool
 from starlette.routing import Route
 from starlette.testclient import TestClient
 
+from pgq_sql import Client
+from pgq_sql._schema._install import migrate
 from pgq_sql.web import create_app
 from pgq_sql.web._routes import ROUTES
 from support.fixtures import dbname_of
@@ -129,3 +132,35 @@ def test_a_forms_values_are_not_in_the_text_of_a_statement(proxy, client):
         form = {"csrf_token": web.cookies["pgq_csrf"], "value": '"confidential"'}
         assert web.post(f"/jobs/{job_id}/signal?name=paid", data=form).status_code == 200
     assert (proxy.count(".signal("), proxy.count("confidential")) == (1, 0)
+
+
+@pytest.fixture
+def english_database(server):
+    """An empty database that sorts "ä" before "b", unlike the collation "C" of names and keys."""
+    name = f"pgq_test_{secrets.token_hex(6)}"
+    with server.admin() as admin:
+        try:
+            admin.execute(
+                f"create database {name} owner {server.owner} template template0"
+                " encoding 'UTF8' locale_provider icu icu_locale 'en'"
+            )
+        except psycopg.errors.FeatureNotSupported:
+            pytest.skip("the server was built without ICU")
+        try:
+            yield server.dsn(name, server.owner)
+        finally:
+            admin.execute(f"drop database {name} with (force)")
+
+
+def test_a_page_continues_after_a_name_that_is_not_ascii(english_database):
+    schema = "100% ä"
+    names = ["backup", "zählung", "überblick", "āgain"]
+    migrate(english_database, schema=schema)
+    with Client(english_database, schema=schema) as client:
+        client.create_queue("q")
+        for name in names:
+            client.schedule(name, "q", cron="0 0 29 2 *")
+    with opened(english_database, schema=schema) as web:
+        page = web.get("/schedules", params={"after": "ärger"}).raise_for_status().text
+        assert [name for name in names if name in page] == ["überblick", "āgain"]
+        assert web.get("/group", params={"queue": "q", "group_key": "ä"}).status_code == 200

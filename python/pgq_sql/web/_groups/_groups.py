@@ -34,8 +34,7 @@ _PLAIN = {**dict.fromkeys(GROUP_LIMITS), "paused": False, "paused_until": None, 
 _BLOCKED = """(
   select queue, group_key, min(job_id) as blocked_by from {schema}.blocked_groups() group by 1, 2
 ) b"""
-# The collation is on the argument, to replace the one that `as_records` can give it.
-_WHERE = """ where queue = %(queue)s::text and group_key {} %(key)s::text collate "C"
+_WHERE = """ where queue = %(queue)s::text and group_key collate "C" {} %(key)s::text
   order by group_key collate "C" limit %(n)s::integer"""
 
 
