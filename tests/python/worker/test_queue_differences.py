@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from pgq_sql import UNLIMITED, AsyncClient, Client
+from pgq_sql import UNLIMITED, AsyncClient, Client, InvalidArgument
 from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
 
@@ -126,6 +126,15 @@ def test_invalid_declarations_do_not_stop_the_worker(start):
     ]
     (warning,) = start(options={"max_run_time": "soon"})
     assert warning.startswith("queue q: could not compare the declared settings")
+
+
+def test_create_queues_rejects_an_invalid_declaration_only_for_a_missing_queue(client, caplog):
+    tasks = declaring(client, max_attempts=0)
+    tasks.worker(create_queues=True).run(until_idle=True)
+    assert [differing(one) for one in caplog.messages] == [{"max_attempts"}]
+    client.drop_queue("q")
+    with pytest.raises(InvalidArgument, match="max_attempts"):
+        tasks.worker(create_queues=True).run(until_idle=True)
 
 
 @pytest.mark.parametrize(("more", "warnings"), [((), 0), (("observer",), 1)])
