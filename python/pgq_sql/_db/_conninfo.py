@@ -6,7 +6,7 @@ import inspect
 import os
 import re
 import select
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -24,6 +24,8 @@ Connection: TypeAlias = "psycopg.Connection[Any]"
 AnyConnection: TypeAlias = "psycopg.Connection[Any] | psycopg.AsyncConnection[Any]"
 Pool: TypeAlias = "ConnectionPool[Any]"
 AsyncPool: TypeAlias = "AsyncConnectionPool[Any]"
+Login: TypeAlias = Callable[[], dict[str, Any]]
+"""Returns the current user and password, which may be a short-lived token."""
 
 CONNECT_TIMEOUT = {"connect_timeout": 10}
 
@@ -40,6 +42,8 @@ DEFAULTS: dict[str, str | int] = {
 }
 
 SSL_MODES = ("verify-full", "verify-ca", "require", "prefer", "allow", "disable")
+
+LOGIN = frozenset({"user", "password"})
 
 LABEL_LENGTH = 55
 """The characters of a worker label that fit into the 63 bytes of `application_name`."""
@@ -62,6 +66,30 @@ class LateDsn:
         """Record that a connection was opened with this string."""
         if self._kept is None:
             self._kept = dsn
+
+
+class _DsnWithLogin(str):
+    """The function is part of the string, so that it reaches every client that is made from it."""
+
+    __slots__ = ("login",)
+    login: Login
+
+
+def with_login(dsn: str, login: Login | None) -> str:
+    """Return an equal string whose clients call `login` for each new connection.
+
+    `login` must be picklable, because a worker sends the string to its child processes.
+    """
+    if login is None:
+        return dsn
+    changing = _DsnWithLogin(dsn)
+    changing.login = login
+    return changing
+
+
+def login_of(dsn: str | None) -> Login | None:
+    """Return the function that `with_login` has added to a connection string."""
+    return dsn.login if isinstance(dsn, _DsnWithLogin) else None
 
 
 def with_defaults(conninfo: str | None, label: str | None = None) -> str:
@@ -136,14 +164,14 @@ def _closed_by_server(conn: AnyConnection) -> bool:
 def options_for_dsn(dsn: str, pool_dsn: str, options: dict[str, Any]) -> dict[str, Any] | None:
     """Return the pool's options that also apply to `dsn`, or None if `dsn` names another user.
 
-    These are the options that libpq does not know, and the login unless `dsn` has a password.
+    These are the options that libpq does not know, and the login unless `dsn` has its own.
     """
     given, pooled = parse_dsn(without_driver(dsn)), parse_dsn(pool_dsn) | options
     if "user" in given and given["user"] != pooled.get("user"):
         return None
     excluded = {option.keyword.decode() for option in psycopg.pq.Conninfo.get_defaults()}
     if "password" not in given:
-        excluded -= {"user", "password"}
+        excluded -= {"user"} if "passfile" in given else LOGIN
     return {name: value for name, value in pooled.items() if name not in excluded}
 
 

@@ -108,8 +108,6 @@ def blocking_client(client: AsyncClient) -> Client:
     pool = origin.connector.pool
     target = origin.target if pool is None else ""
     blocking = Client(target, schema=client.schema, dumps=origin.dumps, loads=origin.loads)
-    if password := origin.connector.password:
-        return blocking._with(blocking._database.with_password(password))
     if pool is None:
         return blocking
     connector = LoopConnector(async_pool=pool, loop=running_loop())

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import psycopg
 
-from .._db._conninfo import AnyConnection, AsyncPool, options_for_dsn
+from .._db._conninfo import AnyConnection, AsyncPool
 from .._db._psycopg_private import pool_callback
 from ._async.connector import Connector as AsyncConnector
 from ._sync.connector import Connector
@@ -46,15 +46,17 @@ class LoopConnector(Connector):
     def _open_session(self) -> AnyConnection:
         if self.needs_loop:
             return self._open_in_loop()
-        dsn, options = evaluated(self.async_pool.conninfo), evaluated(self.async_pool.kwargs)
-        if self.dsn is not None:
-            dsn, options = self.dsn, options_for_dsn(self.dsn, dsn or "", options or {})
-        return self._connect(psycopg.Connection, dsn or "", options or {})
+        dsn, options = self._pool_arguments(
+            evaluated(self.async_pool.conninfo) or "", evaluated(self.async_pool.kwargs) or {}
+        )
+        return self._connect(psycopg.Connection, dsn, options or {})
 
     def _open_in_loop(self) -> AnyConnection:
         if self.loop is None or self.loop.is_closed() or self.loop is running_loop():
             raise psycopg.OperationalError("no event loop is free to run the pool's callbacks")
-        connector = AsyncConnector(self.dsn, self.async_pool, self.label, self.guard)
+        connector = AsyncConnector(
+            pool=self.async_pool, label=self.label, guard=self.guard, listener=self.listener
+        )
         opened: concurrent.futures.Future[AnyConnection] = concurrent.futures.Future()
 
         async def open_and_deliver() -> None:

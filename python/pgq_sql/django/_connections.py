@@ -42,11 +42,6 @@ def _before_enqueue_tree(node: object) -> None:
             _before_enqueue_tree(child)
 
 
-def _password(alias: str) -> str | None:
-    """Ask the database backend, which may create a token for each connection."""
-    return connections[alias].get_connection_params().get("password")
-
-
 class _FromSettings:
     """Replaces the state of a client with one that is derived from the settings at each use."""
 
@@ -68,10 +63,10 @@ class _FromSettings:
         key = alias, schema, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
         known, resolved = self._cached
         if key != known:
-            plain: Any = self._kind(_settings.unchecked_conninfo(), schema=schema)
-            database = database_of(plain).with_password(partial(_password, alias))
+            dsn = _settings.with_current_login(_settings.unchecked_conninfo())
+            plain: Any = self._kind(dsn, schema=schema)
             # An idle connection would keep the test runner from dropping the test database.
-            database = database.without_idle_connections(_settings.require_access)
+            database = database_of(plain).without_idle_connections(_settings.require_access)
             proxy = partial(ConnectionProxy, connections, alias)
             resolved = with_database(plain, database.joining(proxy))
             self._cached = key, resolved

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
+from functools import partial
 from typing import Any
 
 from django.conf import settings
@@ -16,6 +17,8 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils.module_loading import import_string
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import Conninfo
+
+from .._db._conninfo import LOGIN, with_login
 
 DASHBOARD_DEFAULTS = {
     "READ_ONLY": False,
@@ -94,6 +97,18 @@ def unchecked_conninfo() -> str:
         parameters["options"] = f"{options} -c role={escaped}".lstrip()
     keywords = {option.keyword.decode() for option in Conninfo.get_defaults()}
     return make_conninfo(**{key: one for key, one in parameters.items() if key in keywords})
+
+
+def with_current_login(dsn: str) -> str:
+    """Make the clients of a connection string ask the backend for each connection's login."""
+    return with_login(dsn, partial(_login, alias()))
+
+
+def _login(name: str) -> dict[str, Any]:
+    if not settings.configured:
+        return {}  # a child process lacks the settings that its parent passed to `configure`
+    parameters = connections[name].get_connection_params()
+    return {key: one for key, one in parameters.items() if key in LOGIN}
 
 
 def has_backend() -> bool:

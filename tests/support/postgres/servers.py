@@ -218,12 +218,12 @@ class Choice:
         version = subprocess.getoutput(shlex.join([str(self.bindir / "postgres"), "--version"]))
         return f"{version} ({self.bindir})"
 
-    def start(self, *, in_memory=False, settings=()):
+    def start(self, *, in_memory=False, settings=(), hba=None):
         """Start the server with the launcher or connect to it, without pytest-postgresql."""
         if self.dsn is not None:
             return self.prepare(Login.of(self.dsn))
         parent = tmpfs() if in_memory else None
-        cluster = Cluster(self.bindir, SETTINGS | dict(settings), parent=parent)
+        cluster = Cluster(self.bindir, SETTINGS | dict(settings), parent=parent, hba=hba)
         try:
             return self.prepare(Login.of(cluster.uri), close=cluster.close, cluster=cluster)
         except BaseException:

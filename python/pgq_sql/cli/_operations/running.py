@@ -12,7 +12,6 @@ from typing import Any
 
 import typer
 
-from ..._db._conninfo import with_defaults
 from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
@@ -86,7 +85,7 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit)
     client = client_of(worker)
     conninfo = database_of(client).conninfo
     with (
-        grant_hint(with_defaults(conninfo), client.schema, "worker")
+        grant_hint(conninfo, client.schema, "worker")
         if isinstance(conninfo, str | None)
         else nullcontext(),
         reporting_exits("the application stopped the worker"),

@@ -16,8 +16,9 @@ from psycopg.rows import tuple_row
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import Current, Joinable, default_of, joined
-from ..._db._conninfo import LateDsn, Pool, with_address, with_defaults
+from ..._db._conninfo import LateDsn, Pool, login_of, with_address, with_defaults, with_login
 from ..._db._diagnostics import escaped, may_need_escaping
+from ..._db._listener_dsn import ListenerDsn
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding, statement_codec
 from ..._db._server_warnings import logging_warnings
@@ -66,7 +67,7 @@ class Database:
         self.source: Source
         if isinstance(conninfo, str | LateDsn):
             self.connector = (
-                Connector(with_defaults(conninfo))
+                Connector(with_defaults(conninfo), login=login_of(conninfo))
                 if isinstance(conninfo, str)
                 else Connector(late_dsn=conninfo)
             )
@@ -78,6 +79,8 @@ class Database:
             self.source = PoolConnections(conninfo, self.connector.open_configured, self.sessions)
         self.current: Current | None = None
         """Returns the connection of a call that has no `conn`."""
+        self._listeners: dict[str, ListenerDsn] = {}
+        """Kept across reconnections, so that each listener warns only once."""
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
         observe_sessions()  # a session may begin its transaction before the first call
@@ -104,13 +107,6 @@ class Database:
         """Return a copy that shares the connections, and has another default connection or none."""
         clone = copy.copy(self)
         clone.current = current
-        return clone
-
-    def with_password(self, password: Callable[[], str | None]) -> Self:
-        """Return a copy that asks for the password whenever it opens a connection."""
-        clone = copy.copy(self)
-        clone.connector = replace(self.connector, password=password)
-        clone.source = OwnConnections(clone.connector.open, self.sessions, MAX_CONNECTIONS)
         return clone
 
     def without_idle_connections(self, check: Callable[[], None]) -> Self:
@@ -170,7 +166,8 @@ class Database:
             )
         if shard is None:
             return self.at(self.conninfo, self.schema)
-        return self.at(with_address(with_defaults(self.conninfo), shard.conninfo), shard.schema)
+        dsn = with_address(with_defaults(self.conninfo), shard.conninfo)
+        return self.at(with_login(dsn, self.connector.login), shard.schema)
 
     # Closing
 
@@ -272,12 +269,10 @@ class Database:
                 yield own
 
     def connect(self, dsn: str | None = None) -> OwnConnection:
-        """Open an autocommit connection, to `dsn` if given. The caller must close it."""
+        """Open an autocommit connection, to a listener's `dsn` if given. The caller closes it."""
         self._require_open()
-        connector = (
-            self.connector if dsn is None else replace(self.connector, dsn=dsn, password=None)
-        )
-        return connector.open_for_worker()
+        listener = None if dsn is None else self._listeners.setdefault(dsn, ListenerDsn(dsn))
+        return replace(self.connector, listener=listener).open_for_worker()
 
     # Statements
 

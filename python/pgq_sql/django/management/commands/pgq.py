@@ -96,7 +96,7 @@ class Command(BaseCommand):
         modules = [one.name for one in apps.get_app_configs() if not is_library(one.path)]
         return Host(
             name=f"{self._program} pgq",
-            database=lambda: (_settings.conninfo(), _settings.current().schema),
+            database=_database,
             handlers="pgq_sql.django:tasks",
             modules=[*modules, *filter(None, [settings.SETTINGS_MODULE])],
             before_worker=partial(self._before_worker, skip_checks),
@@ -117,6 +117,10 @@ class Command(BaseCommand):
         for connection in connections.all(initialized_only=True):
             if not connection.in_atomic_block:
                 connection.close()
+
+
+def _database() -> tuple[str, str]:
+    return _settings.with_current_login(_settings.conninfo()), _settings.current().schema
 
 
 def _record_migrations() -> None:

@@ -1,0 +1,93 @@
+"""The listener's login and protection, on a server that requires TLS and a password."""
+
+import asyncio
+import shutil
+
+import psycopg
+import pytest
+from psycopg.conninfo import make_conninfo
+from psycopg_pool import AsyncConnectionPool, ConnectionPool
+
+from pgq_sql import AsyncClient, Client
+from pgq_sql._local_server._launcher import embedded_bindir
+from pgq_sql.client._internal import blocking_client, database_of
+from support.integrations.django_project import Project
+from support.postgres.tls_server import tls_dsn, tls_server, write_password_file
+
+
+@pytest.fixture(scope="module")
+def tls(server_programs):
+    if not shutil.which("openssl") or server_programs == embedded_bindir():
+        pytest.skip("needs openssl, and a server that was built with it")
+    with tls_server(server_programs) as server:
+        yield server
+
+
+def owner_dsn(tls, **settings):
+    return tls_dsn(tls, user=tls.owner, password=tls.owner_password, **settings)
+
+
+def with_async_pool(dsn, **options):
+    return blocking_client(AsyncClient(AsyncConnectionPool(dsn, open=False, **options)))
+
+
+CLIENTS = {
+    "string": Client,
+    "pool": lambda dsn: Client(ConnectionPool(dsn, open=False)),
+    "async pool": with_async_pool,
+    "async callback": lambda dsn: with_async_pool(dsn, configure=lambda _: asyncio.sleep(0)),
+}
+
+
+@pytest.mark.parametrize("kind", CLIENTS)
+def test_a_weaker_listener_connects_with_one_warning(tls, caplog, kind):
+    weaker = owner_dsn(tls, sslmode="require")
+    as_strong = owner_dsn(tls, channel_binding="require")
+
+    async def main():
+        with CLIENTS[kind](as_strong) as client:
+            for dsn in (as_strong, tls.dsn(), weaker, weaker):
+                (await asyncio.to_thread(database_of(client).connect, dsn)).close()
+
+    asyncio.run(main())
+    (warning,) = (one for one in caplog.messages if "listener_dsn" in one)
+    assert "lacks sslmode=verify-full, channel_binding=require, which" in warning
+
+
+def test_the_environment_protects_the_listener(tls, caplog, monkeypatch):
+    monkeypatch.setenv("PGSSLMODE", "verify-full")
+    with CLIENTS["pool"](owner_dsn(tls, sslmode="require")) as client:
+        database_of(client).connect(tls_dsn(tls, sslmode=None)).close()
+    assert "listener_dsn" not in caplog.text
+
+
+def test_a_listeners_password_file_replaces_the_pools_password(tls, tmp_path):
+    write_password_file(path := tmp_path / "pgpass", tls.owner, tls.owner_password)
+    with CLIENTS["pool"](make_conninfo(owner_dsn(tls), password="of the pooler")) as client:
+        with pytest.raises(psycopg.OperationalError):
+            database_of(client).connect(tls_dsn(tls))
+        database_of(client).connect(tls_dsn(tls, passfile=str(path))).close()
+
+
+def test_django_supplies_the_login_that_a_listener_lacks(tls, tmp_path):
+    other, password = tls.create_role()
+    write_password_file(tmp_path / "pgpass", other, password)
+    project = Project(tmp_path, owner_dsn(tls))
+    project.write("settings.py", 'DATABASES["default"]["OPTIONS"] = {"sslmode": "verify-full"}')
+    done = project.script(f"""
+        import logging, os, psycopg, pytest
+        from pgq_sql.client._internal import database_of
+        from pgq_sql.django import client
+
+        def user(settings):
+            with database_of(client).connect({tls_dsn(tls)!r} + " " + settings) as conn:
+                return conn.info.user
+
+        logging.basicConfig()
+        assert user("sslmode=prefer") == user("user={tls.owner}") == "{tls.owner}"
+        for own in ("password=wrong", "passfile=missing", "user={other}"):
+            pytest.raises(psycopg.OperationalError, user, own)
+        os.environ.update(PGUSER="{other}", PGPASSFILE="pgpass")
+        assert user("") == "{other}"
+    """)
+    assert done.stderr.count("listener_dsn lacks sslmode=verify-full") == 1
