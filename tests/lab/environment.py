@@ -22,6 +22,13 @@ def open_server(pg):
             server.drop_role(server.owner)
 
 
+def server_programs(pg):
+    bindir = bindir_for(Choice.of(pg, os.environ))
+    if bindir is None:
+        raise SystemExit("this experiment needs PostgreSQL's server programs: see --pg")
+    return bindir
+
+
 @contextmanager
 def private_server(pg, delays=NO_DELAYS):
     """Runs a server that the experiment may crash.
@@ -29,10 +36,7 @@ def private_server(pg, delays=NO_DELAYS):
     Its `server` has the delay of round trips, also on a standby's port. Its `node` and
     replication connect directly. A standby inherits the delay of commits.
     """
-    bindir = bindir_for(Choice.of(pg, os.environ))
-    if bindir is None:
-        raise SystemExit("this experiment needs PostgreSQL's server programs: see --pg")
-    with PrivateServer(bindir, in_memory=False) as private:
+    with PrivateServer(server_programs(pg), in_memory=False) as private:
         for name, value in delays.settings.items():
             private.node.set(f"alter system set {name} = {value}")
         direct = private.server

@@ -44,6 +44,11 @@ with Django. An operator follows the guides, except where the table says otherwi
 | An old worker restarts in a rollout | `doctor` does not report `missing schedule` |
 | The clock was eight hours ahead | `doctor` warns, and its hint restarts the schedule |
 | 20,000 jobs flood a group, or a queue | At most five start while they are cancelled |
+| The password changes; later all sessions end | No attempt fails, and the listener reconnects |
+
+The password changes on a server that requires TLS and SCRAM, once with a password file and once
+with the pool of the guide to connections. The worker has a `--listener-dsn`, and a new child for
+each job.
 
 To save time, the experiment skips most retry delays, shortens timeouts and the leases of killed
 workers, and starts one child process instead of four. It adds `--health-port` to probe `/readyz`.
@@ -53,20 +58,23 @@ Schedules tick every second, and hours pass by a change of the queue's clock.
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
-from lab.environment import describe, open_server
+from lab.environment import describe, open_server, server_programs
 from lab.records import Outcome
 from lab.week.floods import FLOODS
 from lab.week.incidents import INCIDENTS
 from lab.week.kills import KILLS
+from lab.week.passwords import PASSWORDS
 from lab.week.releases import RELEASES
 from lab.week.schedules import SCHEDULES
 from lab.week.setups import read_setups
 from lab.week.stage import Stage
 from support.install.releases import tree
 from support.postgres.servers import ROOT, install
+from support.postgres.tls_server import tls_server
 
-STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS
+STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS | PASSWORDS
 STAGES_AT_A_TIME = 4
 
 
@@ -86,11 +94,21 @@ def run(options):
     trials = [(name, one) for name, incidents in pages.items() for one in incidents]
     setting_up = threading.Lock()
 
+    @contextmanager
+    def database_for(incident):
+        if incident in PASSWORDS:
+            with tls_server(server_programs(options.pg)) as tls, tls.database(prefix="lab") as name:
+                install(tls.dsn(name, tls.owner))
+                yield tls, name
+        else:
+            with server.database(template, prefix="lab") as name:
+                yield server, name
+
     def survives(trial):
         page, incident = trial
-        with server.database(template, prefix="lab") as name:
+        with database_for(incident) as (its_server, name):
             with setting_up:  # the page's commands run in this process
-                stage = Stage(setups[page], server, name)
+                stage = Stage(setups[page], its_server, name)
             with stage:
                 try:
                     assert STAGED[incident](stage), stage.output()

@@ -20,7 +20,10 @@ from pgq_sql.tasks import Tasks, current_job
 release = pickle.loads(Path("release.pickle").read_bytes())
 
 if release["django"] is None:
-    client = AsyncClient() if release["is_async"] else Client()
+    if Path("pooled.py").exists():
+        client = resolve_name("pooled:client")
+    else:
+        client = AsyncClient() if release["is_async"] else Client()
     middleware = list(map(resolve_name, release["middleware"]))
     tasks = Tasks(client, application=release["application"], middleware=middleware)
 else:
@@ -61,10 +64,14 @@ def count_sale():
         connection.cursor().execute(update)
 
 
+def ack_in_transaction():
+    with current_job().transaction():
+        pass
+
+
 def hang_after_ack():
     if release["django"] is None:
-        with current_job().transaction():
-            pass
+        ack_in_transaction()
         ask_supplier()
     else:
         atomic_ack(lambda: transaction.on_commit(ask_supplier))()
@@ -94,6 +101,7 @@ ACTIONS = {
     "ask": ask_supplier,
     "decode": decode_image,
     "update": count_sale,
+    "transaction": ack_in_transaction,
     "ack": hang_after_ack,
     "block_imports": block_imports,
     "send": send,

@@ -11,6 +11,7 @@ from functools import partial
 
 from lab.week.floods import FLOODS
 from lab.week.kills import KILLS
+from lab.week.passwords import PASSWORDS
 from lab.week.releases import RELEASES
 from lab.week.schedules import SCHEDULES
 from support.pages import code, queue_statements, text_of
@@ -41,6 +42,7 @@ class Setup:
     flushes: bool = False
     """Whether the guide to child processes tells a task to flush its buffers."""
     incident_guide: str | None = None
+    connection_guide: str | None = None
     rollback_steps: str | None = None
     """The section that lists them."""
     overlap: str | None = None
@@ -80,7 +82,8 @@ def read_setups(root):
         ),
         "production, systemd": replace(
             production,
-            incidents=(*production.incidents, *SCHEDULES, *RELEASES, *FLOODS),
+            incidents=(*production.incidents, *SCHEDULES, *RELEASES, *FLOODS, *PASSWORDS),
+            connection_guide=f"{root}/docs/howto/connections.md",
             rollback_steps=rollback_steps,
             **_schedule_options(text_of(production.page)),
         ),

@@ -30,7 +30,7 @@ LOCAL_VALUES = {
 class Stage(ExitStack):
     def __init__(self, setup, server, database):
         super().__init__()
-        self.setup, self._server, self._database = setup, server, database
+        self.setup, self.server, self.database = setup, server, database
         self.dsn = dsn = server.dsn(database, server.owner)
         self.environment = os.environ | {"PGQ_DSN": dsn}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
@@ -94,13 +94,13 @@ class Stage(ExitStack):
     @contextmanager
     def database_down(self):
         """End the application's sessions, and refuse new ones. Other stages use the same server."""
-        self._server.execute(f"alter database {self._database} allow_connections false")
+        self.server.execute(f"alter database {self.database} allow_connections false")
         self.sql(
             "select pg_terminate_backend(pid) from pg_stat_activity where usename = current_user"
             " and datname = current_database() and pid <> pg_backend_pid()"
         )
         yield
-        self._server.execute(f"alter database {self._database} allow_connections true")
+        self.server.execute(f"alter database {self.database} allow_connections true")
 
     def repair(self):
         """End the outage, and let long jobs finish."""
