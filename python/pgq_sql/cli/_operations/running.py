@@ -86,7 +86,7 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit)
     conninfo = database_of(client).conninfo
     with (
         grant_hint(conninfo, client.schema, "worker")
-        if isinstance(conninfo, str | None)
+        if isinstance(conninfo, str)
         else nullcontext(),
         reporting_exits("the application stopped the worker"),
     ):
