@@ -9,7 +9,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql import AsyncClient, Client, JobFailed, RunningJob
+from pgq_sql import AsyncClient, BatchConsumer, Client, JobFailed, RunningJob, Worker
 from pgq_sql.celery import App
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
@@ -171,13 +171,36 @@ async def ack_in_transaction(job, value):
     return value
 
 
+async def ack_on_cursor(job, value):
+    if isinstance(job, RunningJob):
+        with job.transaction() as conn, conn.cursor() as cursor:
+            job.ack(conn=cursor, result=value)
+    else:
+        async with job.transaction() as conn, conn.cursor() as cursor:
+            await job.ack(conn=cursor, result=value)
+    return value
+
+
 def test_an_ack_in_the_transaction_of_the_job_gives_it_the_result(mode, client, caplog):
-    job_id = mode.enqueue(client, ack_in_transaction, 4)
+    job_ids = [mode.enqueue(client, one, 4) for one in (ack_in_transaction, ack_on_cursor)]
 
-    assert mode.run(client).acked == 1
+    assert mode.run(client).acked == 2
 
-    assert client.get_result(job_id).result == 4
+    assert [client.get_result(job_id).result for job_id in job_ids] == [4, 4]
     assert not late_results(caplog)
+
+
+def test_acks_on_a_cursor_of_the_transaction_of_a_batch(client):
+    def handle(batch):
+        with batch.transaction() as conn, conn.cursor("named") as cursor:
+            batch[0].ack(conn=cursor, result=4)
+            batch[1].ack(conn=cursor)
+
+    job_ids = [client.enqueue("q").job_id for _ in range(2)]
+
+    assert Worker(client, {"q": BatchConsumer(handle)}).run(until_idle=True).acked == 2
+
+    assert [client.get_result(job_id).result for job_id in job_ids] == [4, None]
 
 
 @pytest.mark.parametrize(

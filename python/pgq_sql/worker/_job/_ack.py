@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeAlias
 
+from psycopg import AsyncCursor, Cursor
+
 from ..._db._statements import JsonText
 from ...client._internal import database_of
 from ...errors import InvalidState
@@ -23,6 +25,8 @@ FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
 async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
     """Implement `job.ack(conn=conn, result=value)`."""
     require_may_ack([job])
+    if isinstance(conn, Cursor | AsyncCursor) and conn.connection is job._state.conn:
+        conn = conn.connection
     database = database_of(context_of(job).client)
     result = await encode_given(job, value, job._state.convert_ack_result, database, conn)
     if conn is not None and conn is job._state.conn:

@@ -53,7 +53,7 @@ class RunningJob(HeldJob):
 
         A value that the handler returns afterwards is not stored, so also pass it as `result`. It
         is converted and checked like a return value. In a `transaction` block, pass that block's
-        connection.
+        connection or one of its cursors.
         """
         run_blocking(ack_by_handler(self, conn, result))
 
