@@ -18,6 +18,7 @@ from ..._db import _fork
 from ..._db._conninfo import Pool, check_pool, discard, is_null_pool, using_pool
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
+from ..._db._surplus import SurplusCloser
 from ...errors import InvalidState
 from .._variants import check_loop_for, shared
 from .connector import failing_as_outage
@@ -91,6 +92,7 @@ class OwnConnections:
         blocking: bool = True,
         eager: bool = False,
         keep_idle: bool = True,
+        keep_surplus: bool = True,
         for_brief_calls: OwnConnections | None = None,
     ) -> None:
         self.for_brief_calls = for_brief_calls
@@ -101,20 +103,23 @@ class OwnConnections:
         self._blocking = blocking
         self._eager = eager
         self.keep_idle = keep_idle
+        self._keep_surplus = keep_surplus
         self._closed = False
         self.reset_in_child()
         _fork.resettable.add(self)
 
     def reset_in_child(self) -> None:
         self._slots = shared(Slots)
-        # Threads and event loops share this list without a lock, through pop and append.
-        self._idle: list[Connection[Any]] = []
+        # Threads and event loops share this list without a lock, through pop, append and remove.
+        self._idle: list[tuple[float, Connection[Any]]] = []
+        self._surplus = SurplusCloser(self._idle)
 
     def connection(self) -> AbstractContextManager[Connection[Any]]:
         return _Loan(self)
 
     def close(self) -> None:
         self._closed = True
+        self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
             conn.close()
         if self.for_brief_calls:
@@ -123,6 +128,7 @@ class OwnConnections:
     def close_now(self) -> None:
         """Close the connections without an event loop."""
         self._closed = True
+        self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
             conn.pgconn.finish()
         if self.for_brief_calls:
@@ -130,7 +136,7 @@ class OwnConnections:
 
     def _pop_idle(self) -> Connection[Any] | None:
         try:
-            return self._idle.pop()
+            return self._idle.pop()[1]
         except IndexError:
             return None
 
@@ -138,7 +144,9 @@ class OwnConnections:
         if conn is None:
             return
         if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
-            self._idle.append(conn)
+            self._idle.append((time.monotonic(), conn))
+            if not self._keep_surplus:
+                self._surplus.start_if_needed()
         else:
             conn.close()
         if self._closed:

@@ -8,6 +8,7 @@ import weakref
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Self, TypeAlias
 
 from psycopg import Connection, Cursor, Error
@@ -127,10 +128,8 @@ class Database:
         if isinstance(self.source, PoolConnections):
             clone.source = self.source.for_handlers(connector.open_configured)
         else:
-            brief = OwnConnections(connector.open, self.sessions, STEP_CONNECTIONS)
-            clone.source = OwnConnections(
-                connector.open, self.sessions, limit, blocking=False, for_brief_calls=brief
-            )
+            pool = partial(OwnConnections, connector.open, self.sessions, keep_surplus=False)
+            clone.source = pool(limit, blocking=False, for_brief_calls=pool(STEP_CONNECTIONS))
         return clone
 
     def for_worker(self, limit: int, label: str, guard: Guard, aborted: Callable[[], bool]) -> Self:
