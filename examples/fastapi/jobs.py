@@ -21,7 +21,7 @@ async def send_mail(to: str, text: str) -> None:
 async def give_up(failure: Failure) -> None:
     """Record that the last attempt has failed."""
     async with Session.begin() as session:
-        order = await session.get_one(Order, failure.arguments["order_id"])
+        order = await session.get_one(Order, failure.arguments["order_id"], with_for_update=True)
         order.receipt = "failed"
 
 
@@ -30,10 +30,11 @@ async def send_receipt(order_id: int) -> str:
     """Mail an order's receipt, and return its text."""
     job, text = async_current_job(), f"receipt for order {order_id}"
     async with Session.begin() as session:
-        order = await session.get_one(Order, order_id)
+        order = await session.get_one(Order, order_id, with_for_update=True)
         job.set_progress({"mailing": order.email})
         await send_mail(order.email, text)
         order.receipt = "sent"
+        await session.flush()
         await job.ack(conn=session, result=text)  # the job completes with this commit
     return text
 

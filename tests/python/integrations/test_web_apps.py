@@ -5,8 +5,10 @@ import importlib
 import logging
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager
 
+import psycopg
 import pytest
 from psycopg import sql
 from starlette.testclient import TestClient
@@ -57,6 +59,16 @@ def count(conn, table):
     row = conn.execute(f"select count(*) from {table}".encode()).fetchone()
     assert row is not None
     return row[0]
+
+
+def cancel_behind_lock(request, observer):
+    """Cancel the job once its task waits for the order that `request` has locked, and commit."""
+    waiting = "select from pg_stat_activity where %s = any(pg_blocking_pids(pid))"
+    with request:
+        pid = request.info.backend_pid
+        wait_until(lambda: observer.execute(waiting, [pid]).fetchall(), WAIT_TIMEOUT)
+        request.execute("set local lock_timeout = '1ms'")  # the task must not have locked its job
+        request.execute("select pgq_sql.cancel(job_id) from pgq_sql.jobs")
 
 
 class TestFastApi:
@@ -114,6 +126,14 @@ class TestFastApi:
             assert browser.post(ORDER).status_code == 500
         assert count(shop, "orders") == 1
         assert shop.execute("select from pgq_sql.all_jobs").fetchall() == []
+
+    def test_a_request_updates_the_order_and_cancels_its_job(self, app, shop, database):
+        shop.execute("insert into orders values (1, 'ada@example.com', 'pending')")
+        with TestClient(app.app) as browser, psycopg.connect(database) as request:
+            request.execute("update orders set email = 'eve@example.com'")
+            browser.portal.call(app.send_receipt.async_enqueue, 1)
+            cancel_behind_lock(request, shop)
+        assert shop.execute("table orders").fetchall() == [(1, "eve@example.com", "pending", None)]
 
     def test_shutdown_waits_for_running_jobs(self, app, shop, monkeypatch):
         started, stopping = threading.Event(), threading.Event()
@@ -213,6 +233,14 @@ class TestFlask:
 
         assert module.tasks.worker().run(until_idle=True).acked == (0 if fails else 2)
         assert mailed(shop) == ([] if fails else [1])
+
+    def test_a_request_updates_the_order_and_cancels_its_job(self, module, shop, database):
+        module.app.test_client().post("/orders", json={"total": 1})
+        with ThreadPoolExecutor() as pool, psycopg.connect(database) as request:
+            request.execute("update orders set total = 2")
+            running = pool.submit(module.tasks.worker().run, until_idle=True)
+            cancel_behind_lock(request, shop)
+        assert (running.result().acked, mailed(shop)) == (0, [])
 
     def test_eager_mode(self, module, shop):
         @module.tasks.task(queue="emails", max_attempts=1)

@@ -49,7 +49,8 @@ class RunningJob(HeldJob):
         """Ack the job in the caller's transaction. Raises LeaseLost if the claim has ended.
 
         The ack commits with the rest of the transaction, which may belong to SQLAlchemy or Django.
-        Make it the last statement. Then either commit and return, or roll back and raise.
+        Make it the last statement, so flush a SQLAlchemy session first. Then either commit and
+        return, or roll back and raise.
 
         A value that the handler returns afterwards is not stored, so also pass it as `result`. It
         is converted and checked like a return value. In a `transaction` block, pass that block's
