@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client, Worker
 from support.fixtures import CHOICE
@@ -110,6 +111,20 @@ def test_an_unreachable_listener_is_no_outage(
     [warning] = messages(caplog.records, logging.WARNING)
     assert warning.startswith("cannot listen, falling back to polling: OperationalError")
     assert "listening resumed" in messages(caplog.records, logging.INFO)
+
+
+def test_logs_why_the_listener_cannot_reconnect(client, conn, role, server, caplog):
+    dsn = role()
+    user = conninfo_to_dict(dsn)["user"]
+    conn.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
+    terminate = "select pg_terminate_backend(pid) from pg_stat_activity where usename = %s"
+    with running(Worker(client, {"q": Record()}, listener_dsn=dsn)):
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
+        server.execute(f"alter role {user} nologin")
+        server.execute(terminate, [user])
+        wait_until(lambda: len(messages(caplog.records, logging.WARNING)) > 1, WAIT_TIMEOUT)
+    _, refusal = messages(caplog.records, logging.WARNING)
+    assert "is not permitted to log in" in refusal
 
 
 def test_stops_during_probe(client, elsewhere, monkeypatch):

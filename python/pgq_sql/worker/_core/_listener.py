@@ -23,7 +23,7 @@ from ...errors import VersionMismatch
 from .._runtime._channels import ENDED_CHANNEL, PROBE_CHANNEL, QUEUES_CHANNEL
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from .._runtime._outage import UNREACHABLE, backoff, one_line
+from .._runtime._outage import MAX_CAUSES, UNREACHABLE, backoff, one_line
 from ._access import DatabaseAccess
 from ._contention import Contention
 from ._features import Feature
@@ -78,7 +78,7 @@ class Listener:
         self._renewals: deque[str] = deque()
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
-        self._failure_logged = False
+        self._logged_causes: set[str] = set()
         self._was_listening = False
         self._own_failures = 0
         """The consecutive connection errors while the worker could reach the database."""
@@ -172,14 +172,17 @@ class Listener:
         return has_failed
 
     def _warn(self, error: Exception) -> None:
-        if not self._failure_logged and not self._closed:
-            self._failure_logged = True
-            log.warning("cannot listen, falling back to polling: %s", one_line(error))
+        """Log each cause once. The error that ended a session may not be what prevents another."""
+        cause, logged = one_line(error), self._logged_causes
+        if cause not in logged and len(logged) < MAX_CAUSES and not self._closed:
+            logged.add(cause)
+            log.warning("cannot listen, falling back to polling: %s", cause)
 
     def _probe_succeeded(self) -> None:
-        if self._failure_logged:
+        if self._logged_causes:
             log.info("listening resumed")
-        self._failure_logged, self._own_failures = False, 0
+        self._logged_causes.clear()
+        self._own_failures = 0
         self._was_listening = True
 
     def _sleep(self, seconds: float) -> None:
