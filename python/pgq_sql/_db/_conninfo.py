@@ -164,14 +164,14 @@ def _closed_by_server(conn: AnyConnection) -> bool:
 def options_for_dsn(dsn: str, pool_dsn: str, options: dict[str, Any]) -> dict[str, Any] | None:
     """Return the pool's options that also apply to `dsn`, or None if `dsn` names another user.
 
-    These are the options that libpq does not know, and the login unless `dsn` has its own.
+    These are the options that libpq does not know, and the login unless `dsn` has a password.
     """
     given, pooled = parse_dsn(without_driver(dsn)), parse_dsn(pool_dsn) | options
     if "user" in given and given["user"] != pooled.get("user"):
         return None
     excluded = {option.keyword.decode() for option in psycopg.pq.Conninfo.get_defaults()}
     if "password" not in given:
-        excluded -= {"user"} if "passfile" in given else LOGIN
+        excluded -= LOGIN
     return {name: value for name, value in pooled.items() if name not in excluded}
 
 

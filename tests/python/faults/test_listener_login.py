@@ -3,9 +3,7 @@
 import asyncio
 import shutil
 
-import psycopg
 import pytest
-from psycopg.conninfo import make_conninfo
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
 from pgq_sql import AsyncClient, Client
@@ -61,12 +59,14 @@ def test_the_environment_protects_the_listener(tls, caplog, monkeypatch):
     assert "listener_dsn" not in caplog.text
 
 
-def test_a_listeners_password_file_replaces_the_pools_password(tls, tmp_path):
-    write_password_file(path := tmp_path / "pgpass", tls.owner, tls.owner_password)
-    with CLIENTS["pool"](make_conninfo(owner_dsn(tls), password="of the pooler")) as client:
-        with pytest.raises(psycopg.OperationalError):
-            database_of(client).connect(tls_dsn(tls))
-        database_of(client).connect(tls_dsn(tls, passfile=str(path))).close()
+def test_a_listener_reads_its_password_file_only_if_the_pool_has_no_password(tls, tmp_path):
+    path = tmp_path / "pgpass"
+    for in_pool, in_file in ((tls.owner_password, "outdated"), (None, tls.owner_password)):
+        write_password_file(path, tls.owner, in_file)
+        with CLIENTS["pool"](tls_dsn(tls, user=tls.owner, password=in_pool)) as client:
+            conn = database_of(client).connect(tls_dsn(tls, passfile=str(path)))
+            with conn:
+                assert conn.info.user == tls.owner
 
 
 def test_django_supplies_the_login_that_a_listener_lacks(tls, tmp_path):
