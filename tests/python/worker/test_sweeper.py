@@ -9,11 +9,20 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+from pgq_sql.worker._core._access import DatabaseAccess
 from support.commands.cli import pgq
 from support.install.upgrade import migrate
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 from support.postgres.servers import wait_until
-from support.worker.workers import NEVER, WAIT_TIMEOUT, Record, messages, running, set_timings
+from support.worker.workers import (
+    NEVER,
+    WAIT_TIMEOUT,
+    Record,
+    messages,
+    running,
+    set_timings,
+    unreachable,
+)
 
 HOUR = timedelta(hours=1)
 OFTEN = timedelta(milliseconds=20)
@@ -133,6 +142,13 @@ def test_wait_of_a_short_lived_worker_is_limited(client, conn, monkeypatch):
     with conn.transaction():
         conn.execute("select pg_advisory_xact_lock(7)")
         assert Worker(client, {"q": repr}).run(until_idle=True).acked == 1
+
+
+def test_a_refused_connection_does_not_waste_the_turn(client, conn, monkeypatch):
+    monkeypatch.setattr(DatabaseAccess, "long_session", unreachable)
+    add_old_dead_jobs(client, conn, 3)
+    Worker(client, {"q": repr}, sweep_interval=HOUR).run(until_idle=True)
+    assert dead_jobs(conn) == 0
 
 
 def test_failing_sweep_is_logged_once(client, conn, caplog):

@@ -6,12 +6,13 @@ import math
 import random
 import time
 from collections.abc import Callable
+from contextlib import ExitStack, nullcontext
 from datetime import timedelta
 from functools import partial
 
 from .._core._access import DatabaseAccess
 from .._core._features import Feature
-from .._core._session import Session
+from .._core._session import OpenSession, Session
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
@@ -74,8 +75,8 @@ class Sweeper:
         try:
             if due_in := self._ask(interval):
                 return due_in
-            with self._access.long_session() as session:
-                self._sweep(session, interval)
+            with ExitStack() as stack:
+                self._sweep(self._connect(stack), interval)
         except Exception as error:
             if self._failure_logged or self._closed or self._access.watchdog.aborting:
                 log.debug("cannot sweep: %s", one_line(error))
@@ -96,12 +97,23 @@ class Sweeper:
                 log.debug("cannot reserve a sweep: %s", one_line(error))
         return interval.total_seconds()
 
-    def _sweep(self, session: Session, interval: timedelta) -> None:
+    def _connect(self, stack: ExitStack) -> OpenSession:
+        """Open a connection for the sweep, or use the pool's if the server refuses it."""
+        try:
+            session = stack.enter_context(self._access.long_session())
+        except UNREACHABLE as error:
+            # This worker has taken the turn, so no other one would sweep.
+            log.debug("sweeping on a pooled connection: %s", one_line(error))
+            return self._access.session
+        return lambda: nullcontext(session)
+
+    def _sweep(self, open_session: OpenSession, interval: timedelta) -> None:
         """Sweep until no work is left or another worker has taken over."""
         while not self._closed:
             started_at = time.monotonic()
-            counts = {row[0]: row[1] for row in session.call("sweep")}
-            finished = "unfinished" not in counts or _reserve(session, interval) > 0
+            with open_session() as session:
+                counts = {row[0]: row[1] for row in session.call("sweep")}
+                finished = "unfinished" not in counts or _reserve(session, interval) > 0
             log.debug("swept: %s", {task: count for task, count in counts.items() if count})
             if self._failure_logged:
                 self._failure_logged = False
