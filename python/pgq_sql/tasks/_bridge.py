@@ -24,6 +24,7 @@ from ..worker._internal import (
     in_thread,
     log_failure,
     new_thread,
+    note_loop,
     run_until_done,
 )
 
@@ -106,6 +107,7 @@ def run_in_loop(
             "the task cannot run, because another task blocks the event loop while it waits",
             hint="In a coroutine, await async_result() instead of calling result().",
         )
+    note_loop(loop)
     context = copy_context()
     loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run(), context=context)))
     cancelled = False

@@ -161,6 +161,8 @@ class HandlerState:
     """The steps without `max_attempts` whose recorded failures this run has raised."""
     timed_out: bool = False
     """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
+    loop: Callable[[], Any] | None = None
+    """A weak reference to the event loop that the handler needs, for warnings about it."""
     runs_in: tuple[int, Callable[[], Any] | None] | None = None
     """The id of the handler's thread, and a weak reference to its asyncio task if it has one."""
     ended: bool = False

@@ -1,4 +1,4 @@
-"""Describes where a running handler is, for the record that accompanies a timeout or a crash.
+"""Describes where a running handler is, for the record of a timeout, a crash or a blocked loop.
 
 The worker only prints these frames. It reads no local variable and no source file.
 """
@@ -11,7 +11,7 @@ import os
 import sys
 import threading
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from itertools import dropwhile, groupby, islice
 from pathlib import Path
@@ -49,6 +49,28 @@ def note_task(job: HeldJob) -> None:
     task = asyncio.current_task()
     # The reference is weak, because the task's context refers to the job.
     job._state.runs_in = threading.get_ident(), None if task is None else weakref.ref(task)
+    job._state.loop = weakref.ref(asyncio.get_running_loop())
+
+
+def note_loop(loop: asyncio.AbstractEventLoop) -> None:
+    """Record that the current handler waits for a loop, which may be too busy to start its task."""
+    if isinstance(job := current_work.get(None), HeldJob):
+        job._state.loop = weakref.ref(loop)
+
+
+def loop_of(jobs: Iterable[HeldJob]) -> asyncio.AbstractEventLoop | None:
+    """Return the event loop that the jobs' handlers use in this process, if any."""
+    return next((job._state.loop() for job in jobs if job._state.loop is not None), None)
+
+
+def is_task_of(job: HeldJob, task: asyncio.Task[Any] | None) -> bool:
+    """Return whether the task runs the job's handler or, from Python 3.12, was created by it."""
+    if task is None:
+        return False
+    if hasattr(task, "get_context") and task.get_context().get(current_work) is job:
+        return True
+    _, own_task = job._state.runs_in or (None, None)
+    return own_task is not None and own_task() is task
 
 
 def continuing_here(*, is_task: bool) -> ExitStack:
@@ -69,12 +91,15 @@ def locate(jobs: Sequence[HeldJob]) -> str:
     thread, task = runs_in
     try:
         frames = _thread_frames(thread) if task is None else _task_frames(thread, task())
-        stack = [
-            Frame(one.f_code.co_filename, one.f_lineno or 0, one.f_code.co_name) for one in frames
-        ]
+        stack = _stack_of(frames)
     except Exception:
         return ""  # the attributes of an awaitable can run the application's code
     return describe_stack(stack)
+
+
+def locate_thread(thread: int | None) -> str:
+    """Describe where a thread is, or return "" if that is unknown."""
+    return "" if thread is None else describe_stack(_stack_of(_thread_frames(thread)))
 
 
 def log_location(job: HeldJob, location: str) -> None:
@@ -100,6 +125,10 @@ def describe_stack(stack: Sequence[Frame]) -> str:
 def is_ours(frame: Frame) -> bool:
     """Return whether the frame runs code of this package."""
     return frame.file.startswith(_PACKAGE_FOLDER) or is_logging_frame(frame.file, frame.line)
+
+
+def _stack_of(frames: Iterable[FrameType]) -> list[Frame]:
+    return [Frame(one.f_code.co_filename, one.f_lineno or 0, one.f_code.co_name) for one in frames]
 
 
 def _handler_frames(stack: Sequence[Frame]) -> list[Frame]:

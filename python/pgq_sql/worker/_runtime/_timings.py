@@ -40,6 +40,10 @@ class Timings:
     """The wait of a stopping worker for cancelled coroutines."""
     min_stall: float = 0.5
     """The shortest stall that is logged. A busy machine causes shorter ones."""
+    loop_check: float = 1.0
+    """The time between the checks for a blocked event loop, or for an exhausted executor."""
+    executor_reminder: float = 300.0
+    """The minimum time between the warnings about an exhausted executor."""
     ping_interval: float = 30.0
     """The idle time after which the listener checks its connection."""
     probe_timeout: float = 5.0
