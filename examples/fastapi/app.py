@@ -1,6 +1,7 @@
 """The API, with a worker in its lifespan."""
 
 import asyncio
+import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import timedelta
@@ -17,6 +18,7 @@ from pgq_sql import PgqError
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Run a worker until the server stops."""
+    logging.basicConfig(level=logging.INFO)  # uvicorn configures only its own loggers
     worker = tasks.async_worker(
         concurrency=CONCURRENCY,
         drain_timeout=timedelta(seconds=10),
@@ -25,7 +27,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     )
     running = asyncio.create_task(worker.run())
     try:
-        yield {"running": running}
+        yield {"worker": worker}
     finally:
         worker.stop()
         await running  # finishes running jobs, releases the rest
@@ -67,12 +69,17 @@ async def receipt_status(order_id: OrderId, email: User) -> dict[str, object]:
     return {"state": job.state, "progress": job.progress, "result": job.result}
 
 
-@app.get("/healthz")
-async def healthz(request: Request) -> dict[str, str]:
-    """Fail if the worker has ended or the database is unavailable."""
-    running = getattr(request.state, "running", None)
-    if running and running.done():
-        raise HTTPException(503, f"the worker has ended: {type(running.exception()).__name__}")
+@app.get("/livez")
+async def livez(request: Request) -> None:
+    """Fail if the worker needs a restart."""
+    worker = getattr(request.state, "worker", None)
+    if worker and not worker.health().live:
+        raise HTTPException(503, "the worker has ended or is stalled")
+
+
+@app.get("/healthz", dependencies=[Depends(livez)])
+async def healthz() -> dict[str, str]:
+    """Also fail if the database is unavailable."""
     try:
         async with asyncio.timeout(3):
             return {"schema": await client.check()}

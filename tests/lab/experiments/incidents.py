@@ -30,7 +30,7 @@ Django guide and the production guide. The README's worker gets the production g
 | The metrics directory is missing | A task with `timed` succeeds in its first attempt |
 | An operator's cancel kills a child | Ten earlier tasks that flush their buffer lose no message |
 
-The last incidents run with the production guide's systemd command, and the first two of them also
+The next incidents run with the production guide's systemd command, and the first two of them also
 with Django. An operator follows the guides, except where the table says otherwise.
 
 | Incident | Required outcome |
@@ -50,6 +50,18 @@ The password changes on a server that requires TLS and SCRAM, once with a passwo
 with the pool of the guide to connections. The worker has a `--listener-dsn`, and a new child for
 each job.
 
+The FastAPI guide's worker also runs in its lifespan, with the printed `app.py` and uvicorn command.
+It gets the incidents of the first table and of schedules, the refused connections, the lock, the
+metrics directory, the new argument, and those below. A kill follows 30 s after SIGTERM.
+
+| Incident | Required outcome |
+|---|---|
+| A response streams during a shutdown | The worker releases its job before the kill |
+| The server starts during a database outage | Only `/healthz` fails, and the job runs afterwards |
+| A schedule's missing queue ends the worker | `/livez` fails; with the queue, a restart succeeds |
+| A job blocks the loop, or 33 ignore their timeout | `/livez` fails; they succeed after a restart |
+| The password in `PGQ_DSN` changes | `/healthz` fails; the job succeeds after a restart |
+
 To save time, the experiment skips most retry delays, shortens timeouts and the leases of killed
 workers, and starts one child process instead of four. It adds `--health-port` to probe `/readyz`.
 Schedules tick every second, and hours pass by a change of the queue's clock.
@@ -62,6 +74,7 @@ from contextlib import contextmanager
 
 from lab.environment import describe, open_server, server_programs
 from lab.records import Outcome
+from lab.week.embedded import EMBEDDED
 from lab.week.floods import FLOODS
 from lab.week.incidents import INCIDENTS
 from lab.week.kills import KILLS
@@ -74,7 +87,8 @@ from support.install.releases import tree
 from support.postgres.servers import ROOT, install
 from support.postgres.tls_server import tls_server
 
-STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS | PASSWORDS
+STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS | PASSWORDS | EMBEDDED
+WITH_TLS = (*PASSWORDS, "changed password")
 STAGES_AT_A_TIME = 4
 
 
@@ -96,7 +110,7 @@ def run(options):
 
     @contextmanager
     def database_for(incident):
-        if incident in PASSWORDS:
+        if incident in WITH_TLS:
             with tls_server(server_programs(options.pg)) as tls, tls.database(prefix="lab") as name:
                 install(tls.dsn(name, tls.owner))
                 yield tls, name

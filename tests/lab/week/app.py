@@ -8,6 +8,7 @@ import pickle
 import resource
 import signal
 import time
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from pkgutil import resolve_name
@@ -31,6 +32,7 @@ else:
 
     from pgq_sql.django import atomic_ack, tasks
 
+COUNT_SALE = "update sales set n = n + 1"
 buffer = []
 
 
@@ -56,12 +58,11 @@ def decode_image():
 
 def count_sale():
     """Write on the application's own connection, outside the job's transaction."""
-    update = "update sales set n = n + 1"
     if release["django"] is None:
         with psycopg.connect(os.environ["PGQ_DSN"], autocommit=True) as conn:
-            conn.execute(update)
+            conn.execute(COUNT_SALE)
     else:
-        connection.cursor().execute(update)
+        connection.cursor().execute(COUNT_SALE)
 
 
 def ack_in_transaction():
@@ -109,6 +110,30 @@ ACTIONS = {
 }
 
 
+async def count_sale_with_engine():
+    engine = resolve_name("models:engine").execution_options(isolation_level="AUTOCOMMIT")
+    async with engine.connect() as conn:
+        await conn.exec_driver_sql(COUNT_SALE)
+
+
+async def block_loop():
+    await asyncio.sleep(0.5)  # lets the server open its port
+    ask_supplier()
+
+
+async def ignore_timeout():
+    while not Path("repaired").exists():
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(1)
+
+
+ASYNC_ACTIONS = {
+    "update": count_sale_with_engine,
+    "block_loop": block_loop,
+    "ignore_timeout": ignore_timeout,
+}
+
+
 def must_wait(kind):
     hangs = kind == "hang" or (kind == "hang_once" and current_job().attempt == 1)
     return hangs or (kind == "long" and not Path("repaired").exists())
@@ -131,7 +156,10 @@ async def coroutine(kind: str) -> None:
     note(f"start_{kind}")
     while must_wait(kind):
         await asyncio.sleep(0.2)
-    await asyncio.to_thread(finish, kind)
+    if kind in ASYNC_ACTIONS:
+        await ASYNC_ACTIONS[kind]()
+    else:
+        await asyncio.to_thread(finish, kind)
 
 
 def old_receipt(order: int) -> None:

@@ -28,7 +28,8 @@ def long_database_outage(stage):
     if "--metrics-port" in stage.setup.worker:
         assert "pgq_worker_lost_leases_total 1.0" in _get(stage, "/metrics")[1], "no alert"
     stage.stop(worker)
-    is_counted = re.search(r"claimed .* lost 1\b", stage.output())
+    prints_report = stage.setup.uvicorn is None
+    is_counted = not prints_report or re.search(r"claimed .* lost 1\b", stage.output())
     return bool(is_counted and stage.records_of("long")) and stage.count("done_long") == 1
 
 

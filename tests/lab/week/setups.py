@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
 
+from lab.week.embedded import EMBEDDED
 from lab.week.floods import FLOODS
 from lab.week.kills import KILLS
 from lab.week.passwords import PASSWORDS
@@ -20,6 +21,13 @@ QUEUE = ("outage", "outage in a step", "crashing job", "history", "missing queue
 WORKER = (*QUEUE, "hanging calls", "deployments")
 ALL = (*WORKER, "removed schedule", "endless hang")
 CELERY = ("outage", "crashing job", "history", "missing queue", "deployments", "removed schedule")
+WITHOUT_CHILDREN = (
+    "long database outage",
+    "statement behind a lock",
+    "missing metrics directory",
+    "rollback of a task",
+)
+"""The incidents of child processes and releases that also apply to coroutines."""
 
 
 @dataclass(frozen=True)
@@ -33,6 +41,8 @@ class Setup:
     step_attempts: int
     worker: list[str] = field(default_factory=list)
     application: str | None = None
+    uvicorn: list[str] | None = None
+    """The options of uvicorn, if the worker runs in the lifespan of the page's application."""
     is_async: bool = False
     is_celery: bool = False
     django: dict | None = None
@@ -61,12 +71,20 @@ def read_setups(root):
     django = _with_kills(root, read("docs/howto/django.md#Start", WORKER), "django-deploy.md")
     settings = re.search(r"(?s)# settings.py(.*?)```", text_of(django.page))[1]
     exec(settings, names := {"INSTALLED_APPS": []})
+    fastapi = replace(read("docs/howto/fastapi.md", ALL), is_async=True)
     return {
         "README": _with_kills(root, read("README.md", WORKER), "production.md"),
         "Python tutorial": read("docs/start/python.md", WORKER),
         "SQL tutorial": read("docs/start/sql.md", QUEUE),
         "Alembic": read("docs/howto/alembic.md", QUEUE),
-        "FastAPI": replace(read("docs/howto/fastapi.md", ALL), is_async=True),
+        "FastAPI": fastapi,
+        "FastAPI, lifespan": replace(
+            fastapi,
+            incidents=(*EMBEDDED, *WITHOUT_CHILDREN, *ALL, *SCHEDULES),
+            uvicorn=shlex.split(re.search(r"uvicorn app:app(.*)", text_of(fastapi.page))[1]),
+            rollback_steps=rollback_steps,
+            **_schedule_options(text_of(production.page)),
+        ),
         "Flask": read("docs/howto/flask.md", WORKER),
         "Celery": replace(read("docs/howto/celery.md", CELERY), is_celery=True),
         "Django": replace(

@@ -5,6 +5,7 @@ import pickle
 import re
 import shlex
 import shutil
+import signal
 import tempfile
 import time
 from contextlib import ExitStack, contextmanager
@@ -16,7 +17,7 @@ import psycopg
 
 from support.commands.forked import start_module
 from support.integrations.django_project import Project
-from support.pages import create_queues, queue_statements, session
+from support.pages import create_queues, files_of, queue_statements, session
 
 TIMEOUT = 300
 LOCAL_VALUES = {
@@ -25,6 +26,16 @@ LOCAL_VALUES = {
     "--metrics-port": "0",
     "--metrics-host": "127.0.0.1",
 }
+EVENT_STREAM = """
+from fastapi.responses import StreamingResponse
+
+@app.get("/events")
+async def events():
+    async def stream():
+        while True:
+            yield await asyncio.sleep(1, "event")
+    return StreamingResponse(stream())
+"""
 
 
 class Stage(ExitStack):
@@ -45,6 +56,8 @@ class Stage(ExitStack):
             setting = {"TASK_MODULES": ["app"], **setup.django}
             self._project = Project(self.folder, dsn)
             self._project.write("settings.py", f"import datetime\nPGQ = {setting}\n")
+        if setup.uvicorn is not None:
+            self._write_web_application()
         for setting in setup.role_settings:  # the stages share the role
             self.execute(f"alter role current_user in database {database} set {setting}")
         for statement in queue_statements(setup.page):
@@ -80,6 +93,10 @@ class Stage(ExitStack):
         return self._run(self.folder / "manage.py", "shell", "-c", program)
 
     def worker(self, *more):
+        # For an option such as --force-schedules, the guide starts `pgq worker`.
+        if self.setup.uvicorn is not None and not more:
+            program = "import uvicorn; uvicorn.main()"
+            return self._start("-c", program, "web:app", "--port=0", *self.setup.uvicorn)
         given = self.setup.worker
         flags = [LOCAL_VALUES.get(*pair) for pair in zip(["", *given], given, strict=False)]
         if self.setup.django is None:
@@ -89,7 +106,9 @@ class Stage(ExitStack):
     def stop(self, worker):
         worker.terminate()
         worker.join(TIMEOUT)
-        assert worker.exitcode == 0, self.output()
+        # uvicorn raises the signal again after its shutdown.
+        expected = 0 if self.setup.uvicorn is None else -signal.SIGTERM
+        assert worker.exitcode == expected, self.output()
 
     @contextmanager
     def database_down(self):
@@ -155,7 +174,7 @@ class Stage(ExitStack):
 
     def records_of(self, kind, level="WARNING"):
         """Return the messages that workers have logged about the job."""
-        prefix = rf"{level}.* job {self.job_id(kind)} in queue \S+: "
+        prefix = rf"{level}.*\bjob {self.job_id(kind)} in queue \S+: "
         return re.findall(f"{prefix}(.*)", self.output())
 
     def execute(self, statement, parameters=None):
@@ -166,6 +185,13 @@ class Stage(ExitStack):
 
     def output(self):
         return "".join(path.read_text() for path in self.folder.glob("*/std*"))
+
+    def _write_web_application(self):
+        """Write the page's application, with the experiment's task and one more route."""
+        files = files_of(self.setup.page)
+        (self.folder / "web.py").write_text(files["app.py"] + EVENT_STREAM)
+        (self.folder / "models.py").write_text(files["models.py"])
+        (self.folder / "jobs.py").write_text("from app import client, tasks, work as send_receipt")
 
     def _skip_delays(self):
         for delay, _ in self.sql(

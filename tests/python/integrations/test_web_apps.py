@@ -168,6 +168,7 @@ class TestFastApi:
             kill(shop)
             wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
             assert browser.get("/healthz").json() == {"detail": "OperationalError"}
+            assert browser.get("/livez").status_code == 200
             admin.execute(allow.format(name, True))
             wait_until(lambda: browser.get("/healthz").status_code == 200, WAIT_TIMEOUT)
             browser.post(ORDER)
@@ -178,6 +179,8 @@ class TestFastApi:
         with pytest.raises(VersionMismatch), TestClient(app.app) as browser:  # noqa: PT012
             wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
             wait_until(lambda: "ended" in browser.get("/healthz").json()["detail"], WAIT_TIMEOUT)
+            liveness = browser.get("/livez")
+        assert liveness.status_code == 503
 
     def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
