@@ -80,6 +80,27 @@ def test_workers_on_one_loop_name_the_blocker_once(work, database, caplog):
     assert "Cancel" not in error
 
 
+@pytest.mark.slow
+def test_a_victim_of_consecutive_blocks_is_not_blamed(work, monkeypatch, caplog):
+    set_timings(monkeypatch, loop_check=0.7)
+    timeout = timedelta(seconds=1)
+
+    def first_block(job):
+        time.sleep(0.85)  # lets a ping precede the second block, which the cancellation follows
+        asyncio.get_running_loop().call_soon(wait_until, reports, WAIT_TIMEOUT)
+        wait_until(lambda: job.lost, WAIT_TIMEOUT)
+
+    def reports():
+        return [one for one in caplog.messages if "unhealthy" in one or "abandoned" in one]
+
+    async def victim(job):
+        asyncio.get_running_loop().call_soon(first_block, job)
+        await asyncio.Event().wait()
+
+    work({"a": Consumer(victim, timeout=timeout)}, jobs="a")
+    assert "Cancel" not in reports()[0]
+
+
 def test_a_blocker_that_times_out_is_not_a_victim(work, caplog):
     async def blocker(_):
         block_until(caplog, "unhealthy", logging.ERROR)
@@ -96,6 +117,24 @@ def test_no_job_is_blamed_for_a_callback(work, caplog):
     work({"a": handle}, jobs="a")
     (warning,) = logged(caplog, "block_until")
     assert "no job's handler holds it" in warning
+
+
+def test_the_caller_of_a_blocking_client_is_located(work, database, caplog):
+    class SlowPayloads(list):
+        def __iter__(self):
+            block_until(caplog, "block_until")
+            return super().__iter__()
+
+    async def route():
+        with Client(database) as client:
+            client.enqueue_many("b", SlowPayloads([1]))
+
+    async def handle(_):
+        await asyncio.create_task(route())
+
+    work({"a": handle}, jobs="a")
+    (warning,) = logged(caplog, "block_until")
+    assert warning.split(", from ")[-1].startswith("route (")
 
 
 def test_an_async_task_of_a_sync_worker_is_named(database, caplog):

@@ -13,8 +13,8 @@ from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from .._job._held_job import HeldJob
-from .._job._location import is_task_of, locate_thread, loop_of
-from .._runners._call import HandlerCall
+from .._job._location import is_task_of, locate_loop, loop_of
+from .._runners._call import ABANDONED, HandlerCall
 from .._runtime._log import log, log_job
 from .._runtime._timings import Timings
 from .._runtime._watchdog import Watchdog
@@ -71,13 +71,23 @@ class LoopMonitor:
         self._next_check = -math.inf
         self._pinged_at = math.inf
         self._unanswered = 0
+        self._cancelling: set[HandlerCall] = set()
+        """The calls whose cancellation the loop has not reached."""
         watchdog.add(self._check)
 
     def calls_added(self) -> None:
         """Resume the checks, which end when the worker is idle."""
         self._watchdog.wake_by(time.monotonic() + self._timings.loop_check)
 
-    def ping(self, loop: asyncio.AbstractEventLoop) -> float:
+    def call_cancelled(self, call: HandlerCall, loop: asyncio.AbstractEventLoop) -> None:
+        """Record for `blocker_of` whether the loop runs after the call's cancellation."""
+        self._cancelling.add(call)
+        try:
+            loop.call_soon_threadsafe(self._cancelling.discard, call)
+        except RuntimeError:  # the loop is closed
+            self._cancelling.discard(call)
+
+    def _ping(self, loop: asyncio.AbstractEventLoop) -> float:
         """Ping the loop, and return the monotonic time of the oldest unanswered ping."""
         state = _states.setdefault(loop, _LoopState())
         with state.lock:
@@ -88,22 +98,24 @@ class LoopMonitor:
         """Name what keeps a cancellation from reaching the call, unless the call itself does."""
         if (loop := loop_of(call.jobs)) is None or not loop.is_running():
             return None
-        # A ping followed the cancellation. A much later one has had no time for its answer.
-        if time.monotonic() - self.ping(loop) < self._timings.cancel_grace / 2:
+        # A block can also begin after the cancellation. A recent ping is no evidence of one.
+        is_ping_recent = time.monotonic() - self._ping(loop) < self._timings.cancel_grace / 2
+        if is_ping_recent and call not in self._cancelling:
             return None
         if (holder := _states[loop].job_of(asyncio.current_task(loop))) is None:
             return "another asyncio task or a callback"
         return None if any(holder is job for job in call.jobs) else f"job {holder.job_id}"
 
     def _check(self, now: float) -> float:
-        if not self.calls:
+        # An abandoned thread may never end, and cannot block a loop that it does not use.
+        if all(call.state is ABANDONED and loop_of(call.jobs) is None for call in list(self.calls)):
             return math.inf
         if now >= self._next_check:
             self._next_check = now + self._timings.loop_check
             loop = loop_of(job for call in list(self.calls) for job in call.jobs)
             # `AsyncRunner` reports a loop that has stopped.
             if loop is not None and loop.is_running():
-                previous, self._pinged_at = self._pinged_at, self.ping(loop)
+                previous, self._pinged_at = self._pinged_at, self._ping(loop)
                 self._unanswered = self._unanswered + 1 if previous == self._pinged_at else 0
                 if self._unanswered == CHECKS_UNTIL_WARNING:
                     self._unanswered = 0  # another task may block the loop before it answers
@@ -113,7 +125,7 @@ class LoopMonitor:
     def _warn(self, loop: asyncio.AbstractEventLoop, seconds: float) -> None:
         state, task = _states[loop], asyncio.current_task(loop)
         holder = state.job_of(task)
-        location = locate_thread(state.thread or self._thread_of_tasks()) or "an unknown place"
+        location = locate_loop(state.thread or self._thread_of_tasks(), task) or "an unknown place"
         block = self._pinged_at, id(task)
         with state.lock:
             has_ended = state.pinged_at != self._pinged_at

@@ -97,9 +97,14 @@ def locate(jobs: Sequence[HeldJob]) -> str:
     return describe_stack(stack)
 
 
-def locate_thread(thread: int | None) -> str:
-    """Describe where a thread is, or return "" if that is unknown."""
-    return "" if thread is None else describe_stack(_stack_of(_thread_frames(thread)))
+def locate_loop(thread: int | None, task: asyncio.Task[Any] | None) -> str:
+    """Describe where a loop's thread is, within its current task if any, or return ""."""
+    if thread is None:
+        return ""
+    outermost = None if task is None else getattr(task.get_coro(), "cr_frame", None)
+    stack = _stack_of(_thread_frames(thread, outermost))
+    # `describe_stack` would omit the code that calls this package, such as a blocked request.
+    return describe_stack([frame for frame in stack if not is_ours(frame)])
 
 
 def log_location(job: HeldJob, location: str) -> None:
