@@ -130,7 +130,7 @@ def test_the_caller_of_a_blocking_client_is_located(work, database, caplog):
             client.enqueue_many("b", SlowPayloads([1]))
 
     async def handle(_):
-        await asyncio.create_task(route())
+        await asyncio.Task(route())  # like a request, it does not get the task wrapper of a job
 
     work({"a": handle}, jobs="a")
     (warning,) = logged(caplog, "block_until")
