@@ -22,7 +22,7 @@ from .._runtime._watchdog import Watchdog
 CHECKS_UNTIL_WARNING = 5
 """The worker counts checks instead of seconds, because a suspended process makes no checks."""
 
-_REMEDY = "Other jobs wait and may time out. Move the blocking call to a plain def task"
+_REMEDY = "Other jobs wait and may time out. Move the blocking call to a plain def task or endpoint"
 
 
 class _LoopState:

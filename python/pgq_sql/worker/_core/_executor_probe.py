@@ -47,7 +47,7 @@ def probe_executor(loop: asyncio.AbstractEventLoop, timings: Timings) -> None:
             "the event loop's default executor has had no free thread since a job timed out, so"
             " asyncio.to_thread waits, and the resolution of host names may too. A timeout does not"
             " stop a call in asyncio.to_thread. If such calls hang, restart the worker, and move"
-            " them to a plain def task under --processes or give them their own timeout"
+            " them to a plain def task under --processes or set a timeout in the blocking call"
         )
 
     with suppress(RuntimeError):  # the loop is closed
