@@ -151,11 +151,12 @@ def test_an_async_task_of_a_sync_worker_is_named(database, caplog):
     assert f"task render: the {BLOCKED}" in warning
 
 
-def test_an_exhausted_executor_is_reported_once(work, caplog):
+@pytest.mark.parametrize(("timeout", "own_timeout"), [(TIMEOUT, None), (None, 0.1)])
+def test_an_exhausted_executor_is_reported_once(work, caplog, timeout, own_timeout):
     release = threading.Event()
 
     async def hang(_):
-        await asyncio.to_thread(release.wait, WAIT_TIMEOUT)
+        await asyncio.wait_for(asyncio.to_thread(release.wait, WAIT_TIMEOUT), own_timeout)
 
     async def observe(_):
         async with asyncio.timeout(WAIT_TIMEOUT):
@@ -163,7 +164,7 @@ def test_an_exhausted_executor_is_reported_once(work, caplog):
                 await asyncio.sleep(0.01)
         release.set()
 
-    work({"a": Consumer(hang, timeout=TIMEOUT), "b": observe}, jobs="aaab")
+    work({"a": Consumer(hang, timeout=timeout), "b": observe}, jobs="aaab")
     (warning,) = logged(caplog, EXHAUSTED)
     assert "--processes" in warning
 
