@@ -240,7 +240,7 @@ begin
     format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
       round(total::numeric / samples), round(extract(epoch from samples * pause))),
     'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
-      'Python workers to 0.10 or later, and call wait_advice in other consumers, or set '
+      'Python workers to 0.10 or later, or call wait_advice in your own consumers, or set '
       'notify => false on their queues. Also look for a frozen worker, other programs that send '
       'NOTIFY, and an absent synchronous standby.';
 end
@@ -1649,9 +1649,9 @@ declare
   -- Times are in seconds, and rates in transactions per second.
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
-  quiet_pause constant numeric := 1;
-  max_total_wait constant numeric := 1;
-  idle_rate constant numeric := 10;
+  quiet_pause constant numeric := 1.0;
+  max_total_wait constant numeric := 1.0;
+  idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
 
   clock constant timestamptz := _now();

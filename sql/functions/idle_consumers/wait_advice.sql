@@ -18,9 +18,9 @@ declare
   -- Times are in seconds, and rates in transactions per second.
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
-  quiet_pause constant numeric := 1;
-  max_total_wait constant numeric := 1;
-  idle_rate constant numeric := 10;
+  quiet_pause constant numeric := 1.0;
+  max_total_wait constant numeric := 1.0;
+  idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
 
   clock constant timestamptz := _now();
