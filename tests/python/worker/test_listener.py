@@ -118,11 +118,13 @@ def test_logs_why_the_listener_cannot_reconnect(client, conn, role, server, capl
     user = conninfo_to_dict(dsn)["user"]
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
     terminate = "select pg_terminate_backend(pid) from pg_stat_activity where usename = %s"
-    with running(Worker(client, {"q": Record()}, listener_dsn=dsn)):
+    worker = Worker(client, {"q": Record()}, listener_dsn=dsn)
+    with running(worker):
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         server.execute(f"alter role {user} nologin")
         server.execute(terminate, [user])
         wait_until(lambda: len(messages(caplog.records, logging.WARNING)) > 1, WAIT_TIMEOUT)
+        assert worker.health().ready
     _, refusal = messages(caplog.records, logging.WARNING)
     assert "is not permitted to log in" in refusal
 

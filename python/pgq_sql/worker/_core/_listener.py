@@ -137,19 +137,24 @@ class Listener:
                 except UNREACHABLE as error:
                     self._recover(error)
                 except Exception as error:
+                    self._access.outage.recovered("listener")  # this is no connection error
                     self._warn(error)
                     self._sleep(self._access.timings.listen_retry)
 
     def _recover(self, error: Exception) -> None:
-        """Wait before the next connection. Only a failure of the worker's pool is an outage."""
+        """Wait before the next connection, and find out whether only the listener has failed."""
+        if self._was_listening:
+            # A lost session may be the start of an outage. The next connection decides that.
+            self._was_listening = False
+            self._sleep(self._access.outage.failed("listener", error))
+            return
         log.debug("listener: %s", one_line(error))
-        was_listening, self._was_listening = self._was_listening, False
         if self._wait_for_database():
             self._own_failures = 0
             return
         self._own_failures += 1
         # A single failure to connect can be the last moment of an outage.
-        if was_listening or self._own_failures > 1:
+        if self._own_failures > 1:
             self._warn(error)
         self._sleep(backoff(self._own_failures, self._access.timings))
 
@@ -172,7 +177,7 @@ class Listener:
         return has_failed
 
     def _warn(self, error: Exception) -> None:
-        """Log each cause once. The error that ended a session may not be what prevents another."""
+        """Log each cause once. A later attempt can fail for another reason than the first."""
         cause, logged = one_line(error), self._logged_causes
         if cause not in logged and len(logged) < MAX_CAUSES and not self._closed:
             logged.add(cause)
@@ -270,6 +275,7 @@ class _Listening:
     def _ping(self) -> None:
         with self._call_timeout():
             self._conn.execute("select 1")
+        self._access.outage.recovered("listener")
 
     def _probe(self, selector: selectors.BaseSelector) -> None:
         """Check that notifications arrive on this connection before taking any idle lock.
