@@ -44212,8 +44212,9 @@ begin
   end if;
   valid_ms := ceil(1000 * pause)::integer;
 
-  -- 4. Begin the next measurement of the rate, unless this one is still needed.
-  if state.waited = 0 and has_just_polled is not true
+  -- 4. Begin a new measurement of the rate at the first waiters, and after each polling_pause of
+  -- polling. Just after polling, the old one continues, because a single sample gives no rate.
+  if (state.waited = 0 and has_just_polled is not true)
     or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
   then
     state.counted_at := asked_at;
@@ -44381,6 +44382,7 @@ comment on function _first_due_at is 'Private: returns one row with the result o
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The key changes with each period, so the lock of a frozen consumer loses its effect.
+--         The OID of worker_report only separates the installations of one database.
 create or replace function _polling_lock_key(clock timestamptz)
 returns bigint
 language sql

@@ -1720,8 +1720,9 @@ begin
   end if;
   valid_ms := ceil(1000 * pause)::integer;
 
-  -- 4. Begin the next measurement of the rate, unless this one is still needed.
-  if state.waited = 0 and has_just_polled is not true
+  -- 4. Begin a new measurement of the rate at the first waiters, and after each polling_pause of
+  -- polling. Just after polling, the old one continues, because a single sample gives no rate.
+  if (state.waited = 0 and has_just_polled is not true)
     or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
   then
     state.counted_at := asked_at;

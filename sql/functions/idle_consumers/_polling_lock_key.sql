@@ -4,6 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The key changes with each period, so the lock of a frozen consumer loses its effect.
+--         The OID of worker_report only separates the installations of one database.
 create or replace function _polling_lock_key(clock timestamptz)
 returns bigint
 language sql
