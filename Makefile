@@ -104,7 +104,8 @@ test-full: $(VENV)/.installed-dev ## run the other tests: races, installation, f
 	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
 
 # The other folders test the SQL, earlier releases, the manual and the tools.
-COVERED := $(addprefix tests/python/,cli client handlers worker django_app integrations web router)
+COVERED := $(addprefix tests/python/,cli client handlers worker typed_tasks testing_helpers \
+	celery_adapter django_app integrations web router)
 
 coverage: export COVERAGE_RCFILE := $(abspath tools/coverage.toml)
 coverage: $(VENV)/.installed-dev ## report the package's branch coverage, including child processes
