@@ -41114,12 +41114,10 @@ begin
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
     format('no tick fires until %s', s.tick_at),
-    'Check the server''s clock, which was probably set back. Ticks that fired early can fire '
-      'again if you continue from the current time. To do so, as the owner of the schema, run: '
-      || format(
-        'update %I.schedules set %s = (true, null, null) where name = %L; ',
-        current_schema(), '(paused, last_run_at, last_skip_at)', s.name)
-      || format('select %I.resume_schedule(%L);', current_schema(), s.name)
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
   from schedule s
   -- CASE computes a tick only for schedules that may be ahead.
   where case

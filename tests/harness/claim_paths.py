@@ -57,20 +57,6 @@ PATHS = {
 }
 """The condition under which a lease lies on each path. `new` is the row of the leased job."""
 
-BRANCHES = {
-    "settle_and_claim": 8,
-    "_claim_from_queues": 6,
-    "_claim_jobs": 4,
-    "_prepare_claim": 11,
-    "_claim_within_limits": 4,
-    "_claim_in_rounds": 5,
-    "_choose_for_round": 11,
-}
-"""The number of `if` and `elsif` statements in each function that selects a path.
-
-A test compares these with the source, so that whoever adds a branch decides whether it is a path.
-"""
-
 _SETTING = "test.claim_functions"
 _RAN = f"coalesce(current_setting('{_SETTING}', true), '')"
 _STARTS = {

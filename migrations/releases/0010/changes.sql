@@ -1536,6 +1536,94 @@ return date_bin('30 s', clock, 'epoch') + interval '30 s';
 
 comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
 
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  -- Ticks fire slightly early, and a small correction of the clock needs no action.
+  soon constant timestamptz := clock + interval '1 minute';
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
+
+  return query
+  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
+    format('application "%s" pruned it, and a worker that declares it was refused at %s',
+      m.application, m.refused_at),
+    'Restart one worker of the application. Its schedules are no longer refused.'
+  from _missing_schedules(clock) m;
+
+  return query
+  select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
+    format('no tick fires until %s', s.tick_at),
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
+  from schedule s
+  -- CASE computes a tick only for schedules that may be ahead.
+  where case
+    when s.paused or s.tick_at <= soon then false
+    -- A tick that misfire_window drops advances the schedule without recording a time.
+    when greatest(s.last_run_at, s.last_skip_at, s.changed_at) > soon
+      or s.misfire_window is not null
+      then s.tick_at > _next_tick(s.times, s.every, s.timezone, soon)
+  end;
+end
+$$;
+
 create or replace function _set_advice_state(state jsonb)
 returns text
 language sql

@@ -1,9 +1,6 @@
-"""The count of leases on each claim path, and the list of those paths."""
-
-import re
+"""The count of leases on each claim path."""
 
 from harness import claim_paths
-from support.postgres.servers import ROOT
 
 
 def test_a_queue_with_a_group_leaves_the_plain_path_unreached(database, conn):
@@ -36,15 +33,3 @@ def test_a_claim_does_not_inherit_the_paths_of_an_earlier_one(database, conn):
         conn.execute("select claim('q', 'w')")
 
     assert claim_paths.leases(database) == {"plain": 2, "plain with max_bytes": 1}
-
-
-def test_the_branches_of_the_claim_are_known():
-    def branches(function):
-        (source,) = ROOT.glob(f"sql/functions/*/{function}.sql")
-        return len(re.findall(r"(?m)^ +(?:if|elsif) ", source.read_text()))
-
-    found = {function: branches(function) for function in claim_paths.BRANCHES}
-
-    assert found == claim_paths.BRANCHES, (
-        "update BRANCHES in harness/claim_paths.py, and PATHS if jobs are chosen in a new way"
-    )

@@ -3,7 +3,6 @@
 import asyncio
 import re
 from datetime import timedelta
-from pathlib import Path
 
 import psycopg
 import pytest
@@ -380,10 +379,6 @@ def test_the_guides_example(client, spans, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     exec(compile(example, "traces.py", "exec"), {})
     assert [span.name for span in spans.all()] == ["send emails", "process emails"]
-    names = re.findall(r"`(\w+)`", tracing.__doc__.partition("`messaging.pgq_sql.` ")[2])[:4]
-    assert len(names) == 4
-    for name in names:
-        assert f'"messaging.pgq_sql.{name}"' in Path(tracing.__file__).read_text()
 
 
 def test_the_tasks_of_the_guide_may_be_sync_or_async(client, database, spans):

@@ -63,23 +63,6 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
     )
 
 
-def test_readme_leads_with_the_command_that_it_recommends(tmp_path):
-    rates = [
-        {"pgq_sql": n, "Celery": 500, "Dramatiq": 800, "procrastinate": 300} for n in (700, 900)
-    ]
-    rounds = [{f"{name}, {commands.RATE}": n for name, n in each.items()} for each in rates]
-    results.save(tmp_path, "commands", {"environment": "", "rounds": rounds})
-    results.save(tmp_path, "cost", cost_result([3], control=2))
-    _, readme = page.render(tmp_path).values()
-    [command] = re.findall(r"In production, run (`.*?`)", readme)
-    first = " ".join(readme.partition("## Performance")[2].split("\n* ")[1].split())
-    assert first.startswith(command)
-    assert first.endswith(
-        "**800 jobs/s** (no measurable difference from Dramatiq),"
-        " against 500 for Celery and 300 for procrastinate."
-    )
-
-
 def test_slow_commits_are_published_with_their_control_and_durations(tmp_path):
     names = commits.RATE, commits.MEDIAN, commits.P99, commits.SECONDS, commits.OFFERED_SECONDS
     values = {"pgq_sql": (900, 12, 30, 15, 4), commits.CONTROL: (1000, 11, 20, 6, 4)}

@@ -27,13 +27,21 @@ def changes(text):
     words = [text[token.start : token.end + 1] for token in tokens]
     for at, token in enumerate(tokens):
         if token.name == "SCONST":
-            quote, body = QUOTED.fullmatch(words[at]).groups()
             if words[at - 1].lower() != "is":  # the text of a COMMENT ON
-                yield from changes(body.replace("''", "'") if quote.endswith("'") else body)
+                yield from changes(sql_in(words[at]))
         elif token.name in {"DELETE_P", "UPDATE"}:
             statement = " ".join(until_end(words[at:]))
             if START.match(statement):
                 yield statement
+
+
+def sql_in(constant):
+    """Return a string constant's value. Of a hint, return the statements that follow "run: "."""
+    quote, body = QUOTED.fullmatch(constant).groups()
+    if not quote.endswith("'"):
+        return body
+    joined = re.sub(r"'\s*\n\s*'", "", body)
+    return joined.replace("''", "'").split("run: ", 1)[-1]
 
 
 def until_end(words):
@@ -71,6 +79,7 @@ def strings(node):
         ("with d as (delete from t returning x) select from d where true", 1),
         ("do $a$ begin if a then delete from t returning x into y; end if; end $a$", 1),
         ("do $$ begin execute format('update %I set x = ''a''', t); end $$", 1),
+        ("select 'As the table''s owner, run: delete from t; delete from t '\n'where true'", 1),
         ("delete from t -- where true\n;", 1),
         ("insert into t values (1) on conflict (x) do update set x = 1; -- delete from t", 0),
     ],

@@ -3,17 +3,29 @@
 import ast
 import asyncio
 import inspect
+from contextlib import suppress
 from typing import Annotated
 
+import psycopg
 import pytest
 from fastapi import Depends, UploadFile
 from psycopg import ProgrammingError
+from psycopg.conninfo import conninfo_to_dict
 from pydantic import BaseModel
 from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sessionmaker
 
-from pgq_sql import Client, InvalidArgument, InvalidJson, InvalidState
+from pgq_sql import (
+    AsyncClient,
+    Client,
+    InvalidArgument,
+    InvalidJson,
+    InvalidState,
+    JobNotFound,
+    NotAllowed,
+    ResultNotKept,
+)
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
 
@@ -95,6 +107,13 @@ MISTAKES = [
     ("define(pass_context=True)", TypeError, "current_job()"),
     ("define(job_timeout=60)", TypeError, "use timeout"),
     ("define(min_backoff=1000)", TypeError, "retry_delay"),
+    ("define(bind=1)", TypeError, "current_job"),
+    ("define(max_retries=1)", TypeError, "max_attempts"),
+    ("define(throws=1)", TypeError, "dead_letter_on"),
+    ("define(time_limit=1)", TypeError, "timeout"),
+    ("define(countdown=1)", TypeError, "delay"),
+    ("define(max_age=1)", TypeError, "expires_in"),
+    ("f.using(timeout=1)", TypeError, "max_run_time"),
     ("define(timeout=60)", TypeError, "timedelta"),
     ("f.configure(lock='a')", AttributeError, ".using("),
     ("f.defer_async(user_id=1)", AttributeError, ".async_enqueue("),
@@ -180,3 +199,49 @@ def test_other_mistakes_get_no_unrelated_hint(client, source):
 def test_a_job_is_not_awaitable(client):
     """Frameworks await a function's result if it is awaitable, so a hint must not make it so."""
     assert not inspect.isawaitable(Tasks(client).task(queue="q")(f).enqueue(1))
+
+
+def noop() -> None: ...
+
+
+def task_of(client):
+    return Tasks(client).task(queue="q")(noop)
+
+
+@pytest.mark.parametrize(
+    ("capability", "call"),
+    [
+        ("producer", lambda app: task_of(app).enqueue()),
+        ("producer", lambda app: asyncio.run(task_of(app).async_enqueue())),
+        ("observer", lambda app: task_of(app).job(1).result(0)),
+        ("observer", lambda app: app.list_schedules()),
+        ("worker", lambda app: app.claim("q", "test", 1)),
+        ("control", lambda app: app.change_jobs("cancel", {"ids": [1]})),
+        ("admin", lambda app: app.change_jobs("cancel", {"queue": "q"})),
+        ("control", lambda app: app.redrive([1])),
+        ("admin", lambda app: app.redrive(queue="q")),
+    ],
+)
+def test_the_named_capability_allows_the_call(client, role, capability, call):
+    dsn = role()
+    with Client(dsn) as app:
+        with pytest.raises(NotAllowed) as raised:
+            call(app)
+        assert f"requires the {capability} capability" in raised.value.hint
+        client.grant_access(conninfo_to_dict(dsn)["user"], capability)
+        with suppress(JobNotFound, ResultNotKept):
+            call(app)
+
+
+def test_a_synchronous_call_names_its_async_form(client, database):
+    class Subclass(AsyncClient): ...
+
+    async def view():
+        async with await psycopg.AsyncConnection.connect(database) as conn:
+            with pytest.raises(TypeError, match="async_enqueue"):
+                task_of(client).using(conn=conn).enqueue()
+        async with Subclass(database) as only_async:
+            with pytest.raises(InvalidState, match="async_enqueue"):
+                task_of(only_async).enqueue()
+
+    asyncio.run(view())
