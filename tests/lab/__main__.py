@@ -65,7 +65,7 @@ def build_parser():
         add("--seed", type=int, default=random.randrange(10**6), help="default: random")
         add("--pg", help="the server, as for pytest")
         add("--no-save", dest="save", action="store_false", help="keep the recorded results")
-        add("--note", default="", help="a remark for the record, such as other load on the host")
+        add("--note", default="", help="how this run differs from the stated method")
         if hasattr(experiment, "MINUTES"):
             add("--minutes", type=float, help="approximate duration (default: %(default)s)")
         if getattr(experiment, "DELAYS", False):

@@ -23,7 +23,8 @@ READING_NOTES = """\
 `make lab` runs the slow tests and every experiment, and regenerates this page. Each section gives
 the command for one experiment; add `--no-save` to keep the recorded figures. A seed repeats the
 random choices but not the interleaving, so counts vary between runs. A `+` after a commit means
-that the working tree had uncommitted changes.
+that the working tree had uncommitted changes. Every experiment except `pickup` ran beside other
+tests on the same machine, so its durations and rates are not benchmarks.
 
 Rows in **bold** count violations and must be 0. A clean run does not prove that violations are
 impossible. After n trials without one, the 95% upper confidence bound on their rate is 3/n,
