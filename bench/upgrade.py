@@ -21,6 +21,7 @@ from typing import Any, LiteralString, NamedTuple
 import psycopg
 
 from bench.harness.baseline import COMMITS, extract_old_package
+from bench.harness.delays import Delays
 from bench.harness.server import ROOT, Connection, Server
 
 # One session repeats each statement. Producers return the ids of their jobs.
@@ -266,7 +267,11 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=3, help="migrations, each in a new database")
     parser.add_argument("--seconds", type=float, default=5, help="load before and after each one")
     parser.add_argument("--server", metavar="DSN", help="superuser DSN (default: temporary server)")
+    Delays.add_options(parser)
     options = parser.parse_args()
+    delays = Delays.of(options)
+    if delays and options.server:
+        parser.error("only the temporary server can simulate delays: omit --server")
     if min(options.jobs, options.history) < 0 or min(options.runs, options.seconds) < 1:
         parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")
     if options.downgrade and options.release == "0001":
@@ -279,9 +284,11 @@ def main() -> int:
         for release in {options.release, max(COMMITS)}:
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
             packages[release] = extract_old_package(folder, release)
-        uri = options.server or stack.enter_context(Server.temporary()).uri
+        uri = options.server or stack.enter_context(Server.temporary(delays)).uri
         server = Server(uri, programs=Path(), name=f"pgq_upgrade_{os.getpid()}")
         print(", ".join(f"{name} {setting}" for name, setting in server.about().items()))
+        if delays:
+            print(delays)
         for run in range(1, options.runs + 1):
             print(f"run {run}: {options.jobs:,} queued jobs, {options.history:,} history rows")
             passed &= measure(server, packages, options)
