@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help demo cluster test test-full test-versioned test-python test-lowest test-sql test-all
-.PHONY: coverage lab check sql sync reference docs open-release freeze bench format dist clean
+.PHONY: coverage lab check generate sql sync reference docs open-release freeze bench format dist clean
 
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -139,6 +139,11 @@ lab: $(VENV)/.installed-dev ## run the slow tests and fault experiments: ARGS='w
 
 check: $(VENV)/.installed-node ## run the linters and type checkers, and verify generated files
 	@$(BIN)/python tools/check.py $(ARGS)
+
+# A new release changes pyproject.toml. The second make notices that, and reinstalls the package.
+generate: $(VENV)/.installed-dev ## after a change: open the next release if needed, then run sql, sync and reference
+	$(BIN)/python tools/open_release.py --if-frozen
+	@$(MAKE) --no-print-directory --jobs=1 sql sync reference
 
 sql: $(VENV)/.installed-test ## build the installation files and the Python description of sql/
 	@$(BIN)/python tools/ensure_server.py --local

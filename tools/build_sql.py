@@ -337,7 +337,7 @@ def stale(root: Path) -> dict[str, str]:
     release = current(root)
     if different.keys() & checksums:
         raise BuildError(
-            f"release {release} is frozen and sql/ differs from it. Run: make open-release"
+            f"release {release} is frozen and sql/ differs from it. Run: make generate"
         )
     return different
 

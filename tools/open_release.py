@@ -1,7 +1,7 @@
 """Open the release after the frozen one.
 
 This writes the new release's empty migrations, raises the version numbers, and registers the
-frozen release with the tests of compatibility. `make open-release` then builds the generated files.
+frozen release with the tests of compatibility. The Makefile then builds the generated files.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ WITH_SCHEMA_NUMBERS = (
     "sql/functions/interface/schema_version.sql",
     "docs/howto/alembic.md",
     "docs/howto/fastapi.md",
+    "docs/howto/upgrade.md",
     "examples/fastapi/migrations/versions/install_queue.py",
 )
 WITH_PACKAGE_VERSION = {
@@ -31,6 +32,8 @@ WITH_PACKAGE_VERSION = {
     "docs/howto/install.md": "pgq_sql-{}-",
     "docs/howto/production.md": "pgq_sql-{}-",
 }
+
+DOWNGRADES_HEADER = "| To | Refused while | Effect on data |\n|---|---|---|\n"
 
 LOCKS = """do $$
 begin
@@ -100,6 +103,24 @@ def open_release(root: Path, revision: str) -> Release:
     return opened
 
 
+def open_if_frozen(root: Path) -> Release:
+    """Return the open release. If the current one is frozen, first open the next."""
+    current = Release(int(build_sql.current(root)))
+    if not build_sql.is_frozen(root):
+        return current
+    # HEAD can be a contributor's own commit, which was not released and which a rebase replaces.
+    tag = _git(root, "tag", "--list", f"v{current.package}")
+    revision = tag or _git(root, "rev-list", "--max-count=1", "HEAD", "--", SUMS)
+    if not revision:
+        raise BuildError(f"Git has no commit that froze release {current.schema}: work in a clone")
+    return open_release(root, revision)
+
+
+def _git(root: Path, *arguments: str) -> str:
+    command = ["git", *arguments]
+    return subprocess.run(command, cwd=root, capture_output=True, text=True).stdout.strip()
+
+
 def _frozen_release(root: Path) -> Release:
     current = build_sql.current(root)
     if not build_sql.is_frozen(root):
@@ -108,12 +129,8 @@ def _frozen_release(root: Path) -> Release:
 
 
 def _released_commit(root: Path, revision: str, frozen: Release) -> str:
-    def git(*arguments: str) -> str:
-        command = ["git", *arguments]
-        return subprocess.run(command, cwd=root, capture_output=True, text=True).stdout.strip()
-
-    commit = git("rev-parse", "--verify", "--short=8", f"{revision}^{{commit}}")
-    if not commit or f"{frozen.schema}/up.sql" not in git("show", f"{commit}:{SUMS}"):
+    commit = _git(root, "rev-parse", "--verify", "--short=8", f"{revision}^{{commit}}")
+    if not commit or f"{frozen.schema}/up.sql" not in _git(root, "show", f"{commit}:{SUMS}"):
         raise BuildError(f"{revision} is not a commit in which release {frozen.schema} is frozen")
     return commit
 
@@ -139,6 +156,8 @@ def _raise_versions(edits: Edits, frozen: Release, opened: Release) -> None:
     edits.replace("README.md", f'to="{frozen.schema}"', f'to="{opened.schema}"')
     for path, form in WITH_PACKAGE_VERSION.items():
         edits.replace(path, form.format(frozen.package), form.format(opened.package))
+    row = f"| {frozen.schema} | | None |\n"
+    edits.replace("docs/reference/compatibility.md", DOWNGRADES_HEADER, DOWNGRADES_HEADER + row)
     heading = f"## Package {opened.package}, schema {opened.schema}"
     edits.replace("CHANGELOG.md", "\n## ", f"\n{heading}\n\nThis release is in development.\n\n## ")
 
@@ -175,15 +194,24 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run from the command line."""
     assert __doc__
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("commit", nargs="?", default="HEAD", help="the commit that was released")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("commit", nargs="?", default="HEAD", help="the commit that was released")
+    choice.add_argument(
+        "--if-frozen",
+        action="store_true",
+        help="keep an open release; otherwise find the released commit in Git",
+    )
     parser.add_argument("--root", type=Path, default=build_sql.ROOT, help="the source tree")
     options = parser.parse_args(arguments)
     try:
-        opened = open_release(options.root, options.commit)
+        if options.if_frozen:
+            opened = open_if_frozen(options.root)
+        else:
+            opened = open_release(options.root, options.commit)
     except BuildError as error:
         print(error, file=sys.stderr)
         return 1
-    print(f"release {opened.schema} is open. Continue with the steps in docs/internals/releases.md")
+    print(f"release {opened.schema} is open")
     return 0
 
 

@@ -253,7 +253,7 @@ def test_frozen(tree: Tree) -> None:
     checksums = tree.files()
     for options in ((), ("--check",), ("--freeze",)):
         result = tree.build(*options, fails=True)
-        assert "release 0001 is frozen and sql/ differs from it. Run: make open-release" in result
+        assert "release 0001 is frozen and sql/ differs from it. Run: make generate" in result
     assert tree.files() == checksums
 
 

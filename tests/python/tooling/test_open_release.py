@@ -14,9 +14,11 @@ from support.postgres.servers import ROOT
 FROZEN = build_sql.current(ROOT)
 OLD, NEW = int(FROZEN), int(FROZEN) + 1
 OPENED = f"{NEW:04}"
+TAG = f"refs/tags/v0.{OLD}.0"
 FOLDERS = (
     "bench/harness",
     "docs/howto",
+    "docs/reference",
     "examples/fastapi",
     "migrations",
     "python/pgq_sql/_schema",
@@ -44,12 +46,14 @@ def released(tmp_path_factory):
     build_sql.freeze(root)
     git(root, "add", "--all")
     git(root, "commit", "--no-gpg-sign", "--message=Freeze")
+    git(root, "branch", "frozen")
     return root
 
 
 @pytest.fixture
 def root(released):
-    git(released, "reset", "--hard")
+    git(released, "reset", "--hard", "frozen")
+    git(released, "update-ref", "-d", TAG)
     git(released, "clean", "-fd")
     return released
 
@@ -83,6 +87,30 @@ def test_the_frozen_release_becomes_the_previous_one(root):
     assert after == {"release": FROZEN, "renamed": {}, "omitted": before["omitted"]}
     programs = root / f"tests/python/compatibility/test_programs_0_{OLD}.py"
     assert f'@each_program("0.{OLD}")' in programs.read_text()
+
+
+def test_the_pages_on_upgrades_get_the_new_numbers(root):
+    assert run(root) == 0
+
+    upgrade = (root / "docs/howto/upgrade.md").read_text()
+    assert f" = {OPENED}\n" in upgrade
+    assert f"--downgrade --to {FROZEN}\n" in upgrade
+    downgrades = (root / "docs/reference/compatibility.md").read_text()
+    assert f"| {FROZEN} | | None |\n| {OLD - 1:04} |" in downgrades
+
+
+@pytest.mark.parametrize("released_as", ["frozen", TAG])
+def test_a_contributors_commit_is_not_taken_for_the_release(root, released_as):
+    for subject in ("Measure", "Contribute"):
+        git(root, "commit", "--no-gpg-sign", "--allow-empty", f"--message={subject}")
+    if released_as == TAG:
+        git(root, "update-ref", TAG, "HEAD^")
+
+    assert (run(root, "--if-frozen"), run(root, "--if-frozen")) == (0, 0)
+
+    assert build_sql.current(root) == OPENED
+    commits = runpy.run_path(root / "bench/harness/baseline.py")["COMMITS"]
+    assert commits[FROZEN] == git(root, "rev-parse", "--short=8", released_as)
 
 
 def test_only_one_release_is_open(root, capsys):
