@@ -4,52 +4,42 @@ from __future__ import annotations
 
 import re
 
-from bench.report.layout import CONTESTS, HEADLINES, Line
+from bench.report.layout import CONTESTS, HEADLINES
+from bench.report.remote_workers import LIBRARIES, library_cells
 from bench.report.results import Comparison, Result, comparisons
-from bench.report.tables import number, wrap
+from bench.report.tables import cells, table, wrap
+from bench.scenarios import commands, distance
 
 MACHINE = re.compile(r"with (\d+ CPUs .*?) and \d+ GiB.*?(PostgreSQL [\d.]*\d)")
 
 
 def summary(results: dict[str, Result]) -> str:
-    """Return the machine, a line for each headline, and the work at which others are ahead."""
-    rows = comparisons(results)
-    shown = {
-        line: found
-        for line, peers in HEADLINES.items()
-        if (found := [row for peer in peers for row in line.select(rows) if row.peer == peer])
-    }
+    """Return a table, its machine, and the work at which other libraries are ahead."""
+    cases = [case for case in distance.CASES if case.name in HEADLINES and case.name in results]
+    body = [cells(*library_cells(case, results[case.name]["rounds"])) for case in cases]
     machines = dict.fromkeys(
         " with ".join(machine.groups())
-        for line in shown
-        if (machine := MACHINE.search(results[line.scenario]["environment"]))
+        for case in cases
+        if (machine := MACHINE.search(results[case.name]["environment"]))
     )
     paragraphs = [
-        wrap(f"Clients and servers share {', or '.join(machines)}:") if machines else "",
-        "\n".join(wrap(f"* {line.label}: {_figures(each)}.", "  ") for line, each in shown.items()),
-        wrap(" ".join(filter(None, (_who_is_ahead(lines, rows) for lines in CONTESTS)))),
+        table(["Work"], LIBRARIES, body) if body else "",
+        wrap(f"The workers share {', or '.join(machines)}.") if machines else "",
+        wrap(_who_is_ahead(comparisons(results))),
     ]
     return "\n\n".join(filter(None, paragraphs))
 
 
-def _figures(rows: list[Comparison]) -> str:
-    text = f"**{number(rows[0].ours)} {rows[0].unit}**"
-    if equals := [row.peer for row in rows if row.within_noise]:
-        text += f" (no measurable difference from {_listed(equals)})"
-    if others := [f"{number(row.theirs)} for {row.peer}" for row in rows if not row.within_noise]:
-        text += f", against {_listed(others)}"
-    return text
-
-
-def _who_is_ahead(lines: list[Line], rows: list[Comparison]) -> str:
-    """Return a sentence with a clause for each line in which another library is ahead."""
-    clauses = []
-    for line in lines:
-        ahead = (row.peer.removeprefix("synced ") for row in line.select(rows) if row.peer_is_ahead)
-        if libraries := list(dict.fromkeys(ahead)):
-            clauses.append(f"{line.label} with {_listed(libraries)}")
-    text = ", and ".join(clauses)
-    return f"{text[0].upper()}{text[1:]}." if text else ""
+def _who_is_ahead(rows: list[Comparison]) -> str:
+    """Return a sentence with a clause for each contest in which another library is ahead."""
+    # Our own worker with threads is a contender too, but not another library.
+    lost = [row for row in rows if row.peer_is_ahead and row.peer != commands.THREADS.name]
+    clauses = [
+        f"{line.label} with {_listed(libraries)}"
+        for line in CONTESTS
+        if (libraries := [row.peer for row in line.select(lost)])
+    ]
+    return f"Others lead on a local server: {'; '.join(clauses)}." if clauses else ""
 
 
 def _listed(items: list[str]) -> str:

@@ -50,42 +50,15 @@ def _command(label: str, figure: str) -> Line:
 
 
 COMMAND_PEERS = [peer.name for peer in commands.PEERS]
-HEADLINES = {
-    _command(
-        f"`pgq worker app:tasks {commands.FLAGS}`, a backlog of tasks that log five lines and"
-        " write a row",
-        commands.RATE,
-    ): [*COMMAND_PEERS, commands.THREADS.name],
-    _command("Memory of that worker and its child processes", commands.MEMORY): COMMAND_PEERS,
-    _command("Its median pick-up latency at 10 jobs/s", commands.LATENCY): COMMAND_PEERS,
-    **{
-        line: ["procrastinate"]
-        for line in (
-            replace(NO_OP_WITH_OPTIONS, label="Threads, a backlog of no-op tasks with history"),
-            _cost("Threads, server CPU time at 10 jobs/s, without vacuum", cost.SERVER),
-            _cost("Threads, WAL at 10 jobs/s, between checkpoints", cost.WAL),
-            replace(TASK_ENQUEUE, label="One producer, one task without options per call"),
-        )
-    },
-    replace(QUEUED_JOB, label="SQL, disk space while queued"): ["pgmq"],
-}
-"""The README's lines, each with the contenders that it is compared with."""
+HEADLINES = ("distance-backlog", "distance-backlog-80ms", "distance-mixed")
+"""The scenarios in the README's table."""
 
 CONTESTS = [
-    [
-        replace(TASK_ENQUEUE, label="a producer enqueues tasks faster"),
-        Line("its first enqueue on a connection costs less", "task-options", task_options.NEW),
-    ],
-    [
-        replace(LIFE, label="single jobs in SQL are faster"),
-        _cost("at 10 jobs/s the server uses less CPU time", cost.SERVER),
-    ],
-    [
-        Line("no-op jobs run faster", "worker", "Worker, no-op jobs"),
-        Line("an idle worker starts a job sooner", "pickup", "Worker, pick-up latency"),
-    ],
+    _command("a backlog of short tasks ends sooner", commands.RATE),
+    _command("a worker needs less memory", commands.MEMORY),
+    replace(LIFE, label="single jobs in SQL are faster"),
 ]
-"""The README's sentences on other libraries. A clause appears only if a library is ahead."""
+"""The README's sentence on other libraries. A clause appears only if a library is ahead."""
 
 TABLES = {
     "commands": [_command(figure, figure) for figure in commands.UNITS],

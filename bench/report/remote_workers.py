@@ -23,15 +23,19 @@ def section(results: dict[str, Result]) -> str:
     return f"{table if body else 'No results are stored.'}\n\nCommand: {COMMAND}"
 
 
-def _line(case: distance.Case, rounds: list[Round]) -> str:
-    def best(library: str) -> str:
-        variants = [name for name in rounds[0] if name.partition(",")[0] == library]
-        values = [median(each[name] for each in rounds) for name in variants]
-        return f"{min(values) if case.is_wait else max(values):,.0f}" if values else ""
+def library_cells(case: distance.Case, rounds: list[Round]) -> list[str]:
+    """Return a case's label, and the value of each library."""
+    label = f"{case.label} ({'ms ↓' if case.is_wait else '%'})"
+    return [label, *(_best(case, rounds, library) for library in LIBRARIES)]
 
-    loop = best(distance.HAND_WRITTEN.name)
-    return tables.cells(
-        f"{case.label} ({'ms ↓' if case.is_wait else '%'})",
-        *map(best, LIBRARIES),
-        f"{loop} (loop)" if loop else best(distance.IDEAL),
-    )
+
+def _line(case: distance.Case, rounds: list[Round]) -> str:
+    loop = _best(case, rounds, distance.HAND_WRITTEN.name)
+    ideal = f"{loop} (loop)" if loop else _best(case, rounds, distance.IDEAL)
+    return tables.cells(*library_cells(case, rounds), ideal)
+
+
+def _best(case: distance.Case, rounds: list[Round], library: str) -> str:
+    variants = [name for name in rounds[0] if name.partition(",")[0] == library]
+    values = [median(each[name] for each in rounds) for name in variants]
+    return f"{min(values) if case.is_wait else max(values):,.0f}" if values else ""

@@ -27,9 +27,9 @@ def ratio(value: float) -> str:
     return f"{Decimal(f'{value:.1e}'):,f}"
 
 
-def wrap(text: str, indent: str = "") -> str:
+def wrap(text: str) -> str:
     """Break a paragraph into lines."""
-    return textwrap.fill(text, 120, subsequent_indent=indent, break_on_hyphens=False)
+    return textwrap.fill(text, 120, break_on_hyphens=False)
 
 
 def unit(row: Comparison) -> str:

@@ -12,7 +12,7 @@ from bench.harness import contenders, node, task_queues
 from bench.harness.pgbench import pgbench
 from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
-from bench.report import layout, page, results, tables
+from bench.report import headlines, layout, page, results, tables
 from bench.run import QUICK_SCALE
 from bench.scenarios import SCENARIOS, commands, commits, cost, distance
 
@@ -35,8 +35,8 @@ def test_stored_results_belong_to_scenarios():
 def test_each_line_of_the_pages_names_a_row_and_stands_once():
     rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
     lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
-    summary = [*layout.HEADLINES, *(line for sentence in layout.CONTESTS for line in sentence)]
-    assert set(lines) | {(line.scenario, line.work) for line in summary} <= rows
+    assert set(lines) | {(line.scenario, line.work) for line in layout.CONTESTS} <= rows
+    assert set(layout.HEADLINES) <= {case.name for case in distance.CASES}
     assert len(set(lines)) == len(lines)
 
 
@@ -56,11 +56,22 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
         " | 1.5 (1.0 to 2.5) |",
     } <= set(text.splitlines())
     assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
-    assert "\nSingle jobs in SQL are faster with pgmq.\n" in (tmp_path / "README.md").read_text()
+    assert ": single jobs in SQL are faster with pgmq.\n" in (tmp_path / "README.md").read_text()
     plots = {f"plots/{path.name}" for path in (tmp_path / "docs/plots").iterdir()}
     assert (
         plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
     )
+
+
+def test_readme_names_only_other_libraries_that_are_measurably_ahead(tmp_path):
+    others = {"Celery": 1000, "Dramatiq": 800, "procrastinate": 300, commands.THREADS.name: 2000}
+    rounds = [
+        {f"{name}, {commands.RATE}": n for name, n in {"pgq_sql": ours, **others}.items()}
+        for ours in (700, 900)
+    ]
+    results.save(tmp_path, "commands", {"environment": "", "rounds": rounds})
+    summary = headlines.summary(results.load(tmp_path))
+    assert [name for name in others if name in summary] == ["Celery"]
 
 
 def test_slow_commits_are_published_with_their_control_and_durations(tmp_path):
@@ -165,13 +176,12 @@ def cost_result(peer_values, control):
 def test_only_a_measurable_difference_is_published(tmp_path, peer_values, control, shown, behind):
     results.save(tmp_path, "cost", cost_result(peer_values, control))
     page.write(tmp_path)
-    text, readme = page.render(tmp_path).values()
+    text, _ = page.render(tmp_path).values()
     assert ("| 10 jobs/s (ms/job ↓) | 2.00 |" in text) == shown
     assert (tmp_path / "docs/plots/server_cpu.png").exists() == shown
     assert ("no measurable difference" in text) != shown
-    assert ("no measurable difference" in " ".join(readme.split())) != shown
-    assert ("less CPU time with procrastinate" in " ".join(readme.split())) == behind
-    assert "**2.00 ms/job**" in readme
+    [row] = results.comparisons(results.load(tmp_path))
+    assert row.peer_is_ahead == behind
 
 
 @pytest.mark.parametrize(("peer", "verdict"), [(4, "met"), (1, "missed")])
