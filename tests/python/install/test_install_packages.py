@@ -179,7 +179,7 @@ def test_package_contents(packages: Packages) -> None:
     assert modules | {f"pgq_sql/_migrations/{path}" for path in migrations} <= files
     assert {"pgq_sql/py.typed", "_pgq_sql_pytest.py"} <= files
     assert {path.partition("/")[0] for path in files} == {
-        "_pgq_sql_alembic.py",
+        *("_pgq_sql_alembic.py", "_pgq_sql_demo.py"),
         *("pgq_sql", f"pgq_sql-{PACKAGE}.dist-info", "_pgq_sql_pytest.py"),
     }
     with tarfile.open(packages.archive) as archive:

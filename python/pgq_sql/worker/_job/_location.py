@@ -141,10 +141,10 @@ def _handler_frames(stack: Sequence[Frame]) -> list[Frame]:
     inwards = list(reversed(stack))
     entry = next((n for n, frame in enumerate(inwards) if is_ours(frame)), 0)
     called = [frame for frame in inwards[entry:] if not is_ours(frame)]
-    return list(dropwhile(_is_standard, called))[::-1]
+    return list(dropwhile(_is_in_standard_library, called))[::-1]
 
 
-def _is_standard(frame: Frame) -> bool:
+def _is_in_standard_library(frame: Frame) -> bool:
     return frame.file.startswith(STANDARD) and not INSTALLED.search(frame.file)
 
 

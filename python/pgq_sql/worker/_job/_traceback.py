@@ -28,8 +28,6 @@ MAX_NOTES = 10
 GROUP_WIDTH = 15
 
 PACKAGE = __name__.partition(".")[0]
-DEMO_HANDLERS = f"{PACKAGE}.cli._commands.demo._traffic"
-"""This module simulates an application, so tracebacks include its frames."""
 INSTALLED = re.compile(r"[/\\](site|dist)-packages[/\\]")
 MARKERS = re.compile(r"^ +[~^]+\n", re.MULTILINE)
 STANDARD = (sysconfig.get_path("stdlib"), "<frozen ")
@@ -235,15 +233,11 @@ def _builtin(error: BaseException, name: str) -> Any:
 
 
 def _is_internal(entry: TracebackType) -> bool:
-    return _package_of(entry) == PACKAGE and _module_of(entry) != DEMO_HANDLERS
+    return _package_of(entry) == PACKAGE
 
 
 def _package_of(entry: TracebackType) -> str:
-    return _module_of(entry).partition(".")[0]
-
-
-def _module_of(entry: TracebackType) -> str:
-    return str(entry.tb_frame.f_globals.get("__name__"))
+    return str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def _file_of(entry: TracebackType) -> str:

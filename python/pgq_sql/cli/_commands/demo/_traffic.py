@@ -53,6 +53,9 @@ _random = random.SystemRandom()
 @contextmanager
 def traffic(client: Client, concurrency: int, *, keep: bool) -> Iterator[None]:
     """Run a producer and its workers. Afterwards, drop their queues unless `keep` is set."""
+    # An editable installation of an earlier package lacks this module, which only --web needs.
+    from _pgq_sql_demo import call_webhook, render, send_mail
+
     # The dashboard shows the simulated failures, so the terminal does not.
     logging.getLogger("pgq_sql.worker").addHandler(logging.NullHandler())
     with ExitStack() as created, ExitStack() as running:
@@ -69,7 +72,10 @@ def traffic(client: Client, concurrency: int, *, keep: bool) -> Iterator[None]:
 
         executor = running.enter_context(ThreadPoolExecutor(1 + len(QUEUES), "pgq-demo"))
         workers: dict[str, dict[str, Callable[[RunningJob], object]]] = {
-            "demo-delivery": {MAILS: send_mail, WEBHOOKS: call_webhook},
+            "demo-delivery": {
+                MAILS: send_mail,
+                WEBHOOKS: partial(call_webhook, _payment(FIRST_ORDER)),
+            },
             "demo-rendering": {
                 queue: partial(render, running.enter_context(client.shard_client(queue)))
                 for queue in (IMAGES, REPORTS)
@@ -132,33 +138,3 @@ def _album(order: int) -> Tree:
 def _task(name: str) -> dict[str, str]:
     """Return the header from which the dashboard takes a job's task name."""
     return {"task": f"shop.{name}"}
-
-
-def send_mail(job: RunningJob) -> object:
-    """Simulate a fast job that rarely fails."""
-    time.sleep(_random.uniform(0.02, 0.2))
-    if _random.random() < 0.02:
-        raise ConnectionResetError("smtp.example.com closed the connection")
-    return {"message_id": f"<{job.job_id}@example.com>"}
-
-
-def call_webhook(job: RunningJob) -> object:
-    """Simulate a job that fails at random, so that a redriven job usually succeeds."""
-    time.sleep(_random.uniform(0.05, 0.4))
-    # The first call always fails, so that the dashboard has a traceback from the start.
-    is_first_call = job.payload == _payment(FIRST_ORDER) and job.attempt == 1
-    if is_first_call or _random.random() < 0.2:
-        raise ConnectionError("hooks.example.com returned 502 Bad Gateway")
-    if _random.random() < 0.15:
-        raise TimeoutError("hooks.example.com did not respond")
-    return {"status": 200, "attempt": job.attempt}
-
-
-def render(client: Client, job: RunningJob) -> object:
-    """Simulate a slow job that reports its progress and sometimes fails."""
-    for percent in range(0, 100, 20):
-        client.heartbeat(job.job_id, job.token, progress={"percent": percent})
-        time.sleep(_random.uniform(0.2, 0.6))
-    if _random.random() < 0.1:
-        raise TimeoutError("the upload to files.example.com timed out")
-    return {"bytes": _random.randrange(20_000, 900_000)}
