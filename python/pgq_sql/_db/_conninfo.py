@@ -204,7 +204,7 @@ def using_pool(pool: object, kind: str) -> Iterator[None]:
         yield
     except (TypeError, AttributeError) as error:
         if is_connection(pool):
-            error.args = (_not_a_pool(pool, kind),)
+            raise type(error)(_not_a_pool(pool, kind)) from error
         raise
 
 

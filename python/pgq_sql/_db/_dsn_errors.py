@@ -9,32 +9,17 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from difflib import get_close_matches
 from typing import Any
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
-_URL = re.compile(
-    r"postgres(?:ql)?(?:\+\w+)?://(?:[^@/]*@)?(?P<address>[^?]*)\??(?P<query>(?s:.*))"
-)
-_SETTING = re.compile(r"\s*([^=\s]+)\s*=\s*+(?:'(?:\\.|[^\\'])*'|(?!')(?:\\.|\S)*)", re.DOTALL)
+_SCHEME = r"postgres(?:ql)?(?:\+\w+)?://"
+_BEFORE_HOST = rf"{_SCHEME}(?:[^@/]*@)?+"
 _PASSWORD = re.compile(
     r"://[^/:]*:.*@|(?<![\w.])(?:(?:ssl)?password|pwd)\s*=", re.IGNORECASE | re.DOTALL
 )
 _SECRET_NAME = re.compile(r"pass|pwd|secret|_key", re.IGNORECASE)
-
-_OF_OTHER_DRIVERS = {
-    "database": "dbname",
-    "db": "dbname",
-    "username": "user",
-    "uid": "user",
-    "pwd": "password",
-    "pass": "password",
-    "server": "host",
-    "hostname": "host",
-}
-"""The names that libpq has for the options of other drivers."""
 
 MALFORMED = (psycopg.ProgrammingError, UnicodeDecodeError)
 """The errors for a malformed string. The second is for a URL with an escape such as %ab."""
@@ -43,6 +28,22 @@ _ENCODE = "In a URL's values, write % as %25, @ as %40, / as %2F, & as %26, = as
 _QUOTE = (
     r"Write a value that is empty or has spaces in single quotes, with \' for ' and \\ for \ in it"
 )
+_RENAME = (
+    "Use libpq's names, such as host, dbname, user and password, and for TLS sslmode=verify-full or"
+    " sslmode=require. Remove an option only if libpq has no equivalent"
+)
+
+_MISTAKES = {
+    r"\s*['\"]": "the connection string begins with a quote. Remove the quotes around it",
+    rf"\s+{_SCHEME}": "the URL begins with white space. Remove it",
+    rf"(?!{_SCHEME})[^=]*:/": "the URL must begin with postgresql:// or postgres://",
+    r"[\w\s]+=[^\s;']*;[\w\s]+=": "separate the settings with spaces instead of semicolons",
+    rf"{_SCHEME}.*%(00|(?![0-9a-fA-F]{{2}}))": f"invalid percent-encoding in the URL. {_ENCODE}",
+    rf"{_SCHEME}.* ": f"the URL contains a space. {_ENCODE}",
+    # Everything before an @ can belong to the password, so no option is named in that case.
+    rf"{_BEFORE_HOST}.*@": f"the URL has an @ after the start of the host. {_ENCODE}",
+}
+"""The message for a rejected string is that of the first pattern that matches its start."""
 
 
 def has_password(text: str) -> bool:
@@ -133,66 +134,28 @@ def _has_address_in_dbname(given: Mapping[str, str], error: Exception) -> bool:
 
 def _syntax_mistake(text: str) -> str:
     """Describe why libpq has rejected a string."""
-    if url := _URL.match(text):
-        return _url_mistake(url)
-    if text.lstrip().startswith(("'", '"')):
-        return "the connection string begins with a quote. Remove the quotes around it"
-    if _URL.match(text.lstrip()):
-        return "the URL begins with white space. Remove it"
-    if re.match(r"[^=]*:/", text):
-        return "the URL must begin with postgresql:// or postgres://"
-    if re.match(r"[\w\s]+=[^\s;']*;[\w\s]+=", text):
-        return "separate the settings with spaces instead of semicolons, as in host=db dbname=app"
-    position = 0
-    while setting := _SETTING.match(text, position):
-        if setting[1] not in _keywords():
-            return _unknown_option(setting[1], text[:position], _QUOTE)
-        position = setting.end()
-    return f"expected a postgresql:// URL, or settings such as host=db dbname=app. {_QUOTE}"
+    for pattern, mistake in _MISTAKES.items():
+        if re.match(pattern, text, re.DOTALL):
+            return mistake
+    url = re.match(rf"{_BEFORE_HOST}[^?]*\??", text)
+    if name := _unknown_option(text[url.end() :] if url else text):
+        return f'invalid connection option "{name}". {_RENAME}'
+    if url:
+        form = f"postgresql://user:password@host:port/database?name=value. {_ENCODE}"
+    else:
+        form = f"a postgresql:// URL, or settings such as host=db dbname=app. {_QUOTE}"
+    return f"the connection string has a malformed or unknown setting. Expected {form}. {_RENAME}"
 
 
-def _url_mistake(url: re.Match[str]) -> str:
-    text, address, query = url[0], url["address"], url["query"]
-    if re.search(r"%(?![0-9a-fA-F]{2})|%00", text):
-        return f"the URL has an invalid percent-encoding. {_ENCODE}"
-    if " " in text:
-        return f"the URL contains a space. {_ENCODE}"
-    if re.search(r"(^|&)ssl=(?!true\b)", query):  # libpq accepts ssl=true
-        return (
-            "the URL has asyncpg's option ssl. Replace it with sslmode=require or sslmode=disable"
-        )
-    # Everything before an @ can belong to the password, so no option is named in that case.
-    if "@" in address + query:
-        return f"the URL has an @ after the start of the host. {_ENCODE}"
-    for option in re.finditer(r"[^&]+", query):
-        name, *values = option[0].split("=")
-        if len(values) != 1:
-            return f"an option of the URL does not have the form name=value. {_ENCODE}"
-        if name not in {*_keywords(), "ssl"}:
-            return _unknown_option(name, query[: option.start()], _ENCODE)
-    return "the URL does not have the form postgresql://user:password@host:port/database?name=value"
-
-
-def _unknown_option(name: str, preceding: str, escaping: str) -> str:
-    remedy = _remedy(name.lower())
-    # What follows a password can be the rest of it.
-    if _SECRET_NAME.search(preceding):
-        return (
-            f"invalid connection option after the password. {escaping}. Otherwise, {remedy.lower()}"
-        )
-    shown = f' "{name}"' if re.fullmatch(r"[\w-]+", name) else ""
-    return f"invalid connection option{shown}. {remedy}"
-
-
-def _remedy(option: str) -> str:
-    """Removing an option could select another database, or turn off the check of a certificate."""
-    names = {name: name for name in _keywords()} | _OF_OTHER_DRIVERS
-    if similar := get_close_matches(option, names, n=1, cutoff=0.8):
-        return f"Write {names[similar[0]]} instead"
-    if "ssl" in option or "tls" in option:
-        return "Replace it with sslmode, such as sslmode=verify-full"
-    return "Remove it"
-
-
-def _keywords() -> list[str]:
-    return [option.keyword.decode() for option in psycopg.pq.Conninfo.parse(b"")]
+def _unknown_option(settings: str) -> str | None:
+    """Return the first name that libpq does not know, unless it can be the rest of a password."""
+    known = [option.keyword.decode() for option in psycopg.pq.Conninfo.parse(b"")]
+    # The loop ends at a value with a quote, = or :, which may contain other settings or a URL.
+    while setting := re.match(r"[\s&]*([\w-]+)\s*=([^\s&'=:]*)", settings):
+        name, value = setting.groups()
+        if name not in known and (name, value) != ("ssl", "true"):  # libpq accepts that in a URL
+            return name
+        if _SECRET_NAME.search(setting[0]):
+            break
+        settings = settings[setting.end() :]
+    return None

@@ -30,6 +30,8 @@ FORMS = (
     "host=db.invalid password='{}",
     "host=db.invalid;password={}",
     "host= password={}",
+    "user=app host=db.invalid,password={}",
+    f"host={URL}",
 )
 
 
@@ -95,9 +97,11 @@ def test_no_exception_shows_the_password(no_hosts, caplog, use):
         (URL.format("a@b"), "the host contains @"),
         ("postgresql://app:a@b/c@db", "the database name contains @"),
         (URL.format("1/b"), "the database name contains @"),
-        (f"{URL}?sslmod=require", '"sslmod". Write sslmode'),
-        ("database=shop password=a", "Write dbname"),
-        ("password=a username=app", "write user"),
+        (f"{URL}?sslmod=require", '"sslmod".* sslmode'),
+        ("database=shop password=a", '"database".* dbname'),
+        ("password=a username=app", "unknown setting.* user "),
+        (f"{URL}?ssl=true&port=1&schema=a", '"schema"'),
+        (f"{URL}?sslmode", "name=value"),
         ("Host=db.invalid;Password=a", "semicolons"),
         ("host=db.invalid;pwd=a", "the value of host"),
         (f"{URL}?sslaccept=strict", "sslmode=verify-full"),
