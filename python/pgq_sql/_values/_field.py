@@ -23,7 +23,6 @@ except ModuleNotFoundError as error:
     ) from error
 
 from . import _ignored, _unset
-from ._aliases import one_way_alias
 from ._comparison import Comparison
 from ._dumps import dump_alike
 from ._equality import contains, without_records
@@ -34,9 +33,10 @@ CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
 _UNSET_KEY = to_json(_unset.KEY)
 _CHANGED = "conversion to JSON and back changes the value"
 _CHANGED_BY_CLIENT = "the client's dumps or loads changes the value"
+_ALIAS_HINT = "If a field has only a serialization_alias or a validation_alias, use alias= instead."
 _HINT = (
     "Annotate it with its exact type, and give the classes of a union a Literal field that"
-    " distinguishes them. Secret types cannot be stored."
+    f" distinguishes them. Secret types cannot be stored. {_ALIAS_HINT}"
 )
 
 
@@ -95,7 +95,9 @@ class Field:
                 with suppress(RecursionError):  # the value may contain itself
                     if problem := _unconvertible(value, self.label):
                         raise InvalidArgument(problem) from first.__cause__
-            raise self._naming_alias(self._rejection(first), value) from first.__cause__
+            if type(first) is InvalidArgument and not first.hint:  # `decode` has rejected the dump
+                raise InvalidArgument(str(first), hint=_ALIAS_HINT) from first.__cause__
+            raise self._rejection(first) from first.__cause__
         finally:
             del first  # its traceback refers to this frame
 
@@ -159,14 +161,14 @@ class Field:
         """Whether `ignored_fields` can find any."""
         return self._find_ignored is not None
 
-    def ignored_fields(self, data: object) -> list[str]:
+    def ignored_fields(self, data: object) -> _ignored.Paths:
         """Return the paths of the fields that `decode` ignores in a JSON value."""
         try:
             paths = self._find_ignored([data]) if self._find_ignored else None
         except RecursionError:  # pydantic needs no Python frames for a deeply nested value
-            return []
+            return {}
         # Each path begins with the index in the adapter's list.
-        return [path.removeprefix(".*") for path in paths] if paths else []
+        return {path.removeprefix(".*"): is_set for path, is_set in paths.items()} if paths else {}
 
     def check_loaded(self, encoded: object, loaded: object) -> None:
         """Raise unless what a client's own `dumps` and `loads` made of a JSON value is as good."""
@@ -231,14 +233,6 @@ class Field:
                 found = ": the value cannot be compared with its copy, because it has no __eq__"
         if found:
             raise InvalidArgument(self.label + found, hint=_HINT)
-
-    def _naming_alias(self, error: InvalidArgument, value: object) -> InvalidArgument:
-        """Add a one-way alias to the error, because pydantic reports only a missing field."""
-        with suppress(Exception):  # the value may have no dump
-            objects = (one for one in _parts(self._dump(value)) if isinstance(one, dict))
-            if found := one_way_alias(self._adapter.core_schema, set().union(*objects)):
-                return type(error)(f"{error}; {found}", hint=error.hint)
-        return error
 
     def _rejection(self, error: Exception) -> InvalidArgument:
         if isinstance(error, InvalidJson):

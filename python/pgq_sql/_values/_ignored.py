@@ -16,11 +16,13 @@ from pydantic_core import to_jsonable_python
 from . import _unset
 
 Schema: TypeAlias = Mapping[str, Any]
-Finder: TypeAlias = Callable[[Any], set[str] | None]
-"""Returns the paths of the ignored fields, or None if the JSON value is of another type.
+Paths: TypeAlias = dict[str, bool]
+"""The path of each ignored field, and whether the producer may have set that field.
 
 A path, such as `.lines.*.price`, has `*` for an index or a mapping's key, which is a value.
 """
+Finder: TypeAlias = Callable[[Any], Paths | None]
+"""Returns the ignored fields, or None if the JSON value is of another type."""
 
 _SCALARS = frozenset(
     {"none", "bool", "int", "float", "decimal", "str", "bytes", "uuid", "literal", "enum"}
@@ -34,6 +36,12 @@ def finder(schema: Schema) -> Finder | None:
         return _Builder().build(schema)
     except Exception:  # a schema of an unexpected form must not disable the task
         return None
+
+
+def add_paths(found: Paths, prefix: str, paths: Paths) -> None:
+    """Add the paths of a part. A field counts as set if any item of a collection has set it."""
+    for path, is_set in paths.items():
+        found[prefix + path] = is_set or found.get(prefix + path, False)
 
 
 class _Builder:
@@ -74,7 +82,7 @@ class _Builder:
     def _definition(self, name: str) -> Finder | None:
         if name not in self._built:
             # A recursive type needs its own finder before that exists.
-            self._built[name] = lambda data: find(data) if (find := self._built[name]) else set()
+            self._built[name] = lambda data: find(data) if (find := self._built[name]) else {}
             self._built[name] = self.build(self._definitions[name])
         return self._built[name]
 
@@ -84,10 +92,13 @@ class _Builder:
         if not finders or None in built:
             return None  # a choice such as `dict` may have read all keys
 
-        def find(data: object) -> set[str] | None:
+        def find(data: object) -> Paths | None:
             # Pydantic may have taken any choice that fits, so all of them must ignore the field.
             fitting = [paths for one in finders if (paths := one(data)) is not None]
-            return set.intersection(*fitting) if fitting else None
+            if not fitting:
+                return None
+            common = set(fitting[0]).intersection(*fitting)
+            return {path: all(one[path] for one in fitting) for path in common}
 
         return find
 
@@ -99,7 +110,7 @@ class _Builder:
             return None  # a validator comes first
         if isinstance(fields, list):
             fields = {one["name"]: one for one in fields}
-        read = [key for name, one in fields.items() for key in set(input_keys(name, one))]
+        read = [key for name, one in fields.items() for key in set(_input_keys(name, one))]
         known = {_unset.KEY, *read, *fields, *schema.get("fields", ())}
         known.update(one.get("serialization_alias", name) for name, one in fields.items())
         for one in body.get("computed_fields", ()):
@@ -117,7 +128,7 @@ class _Builder:
         return _object(None if extra == "allow" else known, nested, tags)
 
 
-def input_keys(name: str, field: Schema) -> Iterator[str]:
+def _input_keys(name: str, field: Schema) -> Iterator[str]:
     """Yield the keys that a field reads. Its alias is a key, a path or a list of paths."""
     match field.get("validation_alias", name):
         case str(key) | [str(key), *_]:
@@ -138,18 +149,20 @@ def _object(
 ) -> Finder:
     """Return the finder for a class that reads the `known` keys, or for None all keys."""
 
-    def find(data: object) -> set[str] | None:
+    def find(data: object) -> Paths | None:
         if not isinstance(data, dict):
             return None
         for key, expected in tags.items():
             if key in data and data[key] not in expected:
                 return None
-        found: set[str] = set()
+        found: Paths = {}
         if known is not None and not known.issuperset(data):
-            found.update(f".{key}" for key in data.keys() - known)
+            unknown, unset = data.keys() - known, _unset.listed_names(data) - known
+            # The keys are aliases but the list has names, so their numbers are compared too.
+            found = {f".{key}": key not in unset and len(unknown) > len(unset) for key in unknown}
         for key, find_nested in nested.items():
             if paths := find_nested(data.get(key)):
-                found.update(f".{key}{path}" for path in paths)
+                add_paths(found, f".{key}", paths)
         return found
 
     return find
@@ -158,14 +171,14 @@ def _object(
 def _collection(kind: type[Any], items: Sequence[Finder | None]) -> Finder:
     """Return the finder for a list or dict. The last of `items` applies to all further values."""
 
-    def find(data: object) -> set[str] | None:
+    def find(data: object) -> Paths | None:
         if not isinstance(data, kind):
             return None
-        found: set[str] = set()
+        found: Paths = {}
         values = data.values() if kind is dict else data
         for value, find_item in zip(values, chain(items, repeat(items[-1])), strict=False):
             if find_item and (paths := find_item(value)):
-                found.update(f".*{path}" for path in paths)
+                add_paths(found, ".*", paths)
         return found
 
     return find

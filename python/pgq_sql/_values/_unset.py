@@ -57,10 +57,15 @@ def record(value: object, data: object, omit: Omit) -> None:
 def restore(value: object, data: object) -> None:
     """Mark the fields that `data` lists as not set in `value`, which was decoded from it."""
     for model, stored, in_set in _models(value, data):
-        names = stored.get(KEY)
         # In a model that keeps unknown keys, the list is the application's data.
-        if isinstance(names, list) and not in_set and model.model_config.get("extra") != "allow":
-            model.__pydantic_fields_set__.difference_update(map(str, names))
+        if KEY in stored and not in_set and model.model_config.get("extra") != "allow":
+            model.__pydantic_fields_set__.difference_update(listed_names(stored))
+
+
+def listed_names(stored: Mapping[str, object]) -> set[str]:
+    """Return the fields that a model's JSON object lists as not set."""
+    names = stored.get(KEY)
+    return set(map(str, names)) if isinstance(names, list) else set()
 
 
 def is_forbidden(error: ValidationError) -> bool:

@@ -17,6 +17,7 @@ from typing import Any
 from .._db._json import Unstorable
 from .._text._warnings import Location, warn
 from .._values._field import Field
+from .._values._ignored import Paths, add_paths
 from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
 from ._annotations import TaskField, of_variadic
 from ._argument_hints import for_type, for_value, is_model
@@ -52,7 +53,8 @@ class Codec:
         self._required = {one.name for one in named if one.default is _EMPTY}
         self.may_ignore_fields = False
         """Whether any argument so far has a type for which `first_ignored_fields` is needed."""
-        self._reported = Lock()  # never released, so that only one thread reports
+        # These are never released, so that only one thread reports.
+        self._reported_set, self._reported_unset = Lock(), Lock()
         # An optional parameter needs a field only if a call passes it, so it may have any type.
         self._field = lru_cache(1024)(self._new_field)
         for key in sorted(self._required, key=self._named.index):
@@ -131,17 +133,20 @@ class Codec:
         return found
 
     def first_ignored_fields(self, payload: Mapping[str, object]) -> list[str]:
-        """Return the fields that `decode` has ignored, for the first payload that has any."""
-        if self._reported.locked():
+        """Return the fields that `decode` has ignored, for the first payload that has any.
+
+        If none of them was set, also return those of the first payload that loses a set field.
+        """
+        if self._reported_set.locked():
             return []
-        found = {
-            # The keys of `**kwargs` may be values, so they get the parameter's name.
-            self._parameter(key).name + path
-            for key, one in payload.items()
-            if key != ARGS or one  # `decode` accepts an empty `ARGS` without such a parameter
-            for path in self._field(key).ignored_fields(one)
-        }
-        return sorted(found) if found and self._reported.acquire(blocking=False) else []
+        found: Paths = {}
+        for key, one in payload.items():
+            # `decode` accepts an empty `ARGS` without such a parameter.
+            if (key != ARGS or one) and (paths := self._field(key).ignored_fields(one)):
+                # The keys of `**kwargs` may be values, so they get the parameter's name.
+                add_paths(found, self._parameter(key).name, paths)
+        reported = self._reported_set if any(found.values()) else self._reported_unset
+        return sorted(found) if found and reported.acquire(blocking=False) else []
 
     def omitted_defaults(self, payload: Mapping[str, object]) -> dict[str, object]:
         """Return the defaults of the arguments that a payload lacks, if they convert to JSON."""

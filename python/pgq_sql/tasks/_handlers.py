@@ -134,7 +134,8 @@ def _warn_of_ignored_fields(job: HeldJob, codec: Codec) -> None:
             logging.WARNING,
             job,
             "ignored stored fields that the task's types do not declare: %.500s; check that the"
-            " producer and the worker run the same release (logged once for each task)",
+            " producer and the worker run the same release (logged once for each task, or twice if"
+            " the first job had left them unset)",
             ", ".join(map(repr, paths)),
         )
 

@@ -21,7 +21,6 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pydantic import (
     AfterValidator,
-    AliasChoices,
     BaseModel,
     Field,
     PrivateAttr,
@@ -437,19 +436,17 @@ def test_dict_for_a_model_with_a_generated_default():
 
 
 @pytest.mark.parametrize("kind", ["serialization_alias", "validation_alias"])
-def test_a_one_way_alias_is_named_with_a_remedy_that_works(kind):
-    keys = ("user_id", "userId") if kind == "serialization_alias" else ("userId", "user_id")
-
-    def prepare(**remedy):
+@pytest.mark.parametrize("default", [..., 0])
+def test_a_one_way_alias_gets_a_remedy_that_works(kind, default):
+    def prepare(option):
         class User(BaseModel):
-            user_id: int = Field(**{kind: "userId"} | remedy)
+            user_id: int = Field(default, **{option: "userId"})
 
-        return echo(Tasks(Client()), list[User]).prepare([User(**{keys[0]: 7})])
+        return echo(Tasks(Client()), list[User]).prepare([User(user_id=7, userId=7)])
 
-    with pytest.raises(InvalidArgument, match=f"its {kind}, the field user_id") as caught:
-        prepare()
-    assert f"validation_alias=AliasChoices{keys}" in str(caught.value)
-    assert prepare(validation_alias=AliasChoices(*keys)).payload == {"value": [{keys[1]: 7}]}
+    with pytest.raises(InvalidArgument, match=f"{kind}.* use alias="):
+        prepare(kind)
+    assert prepare("alias").payload == {"value": [{"userId": 7}]}
 
 
 def test_a_value_of_an_unknown_type_is_named_with_its_path():

@@ -185,6 +185,21 @@ def test_each_task_warns_once_and_runs_without_the_field(client, caplog):
     assert reported(caplog.text) == [(f"t{i}", repr(case[2])) for i, case in enumerate(IGNORED)]
 
 
+@pytest.mark.parametrize("key", ["cc", "carbonCopy"])
+def test_an_unset_field_does_not_suppress_the_warning_of_a_set_one(client, caplog, key):
+    class Newer(Card):
+        cc: str = Field("", alias=key)
+
+    old = Tasks(client)
+    echo(old, list[Card | Cash], "pay")
+    new = echo(Tasks(client), list[Newer], "pay")
+    unset, given = Newer(), Newer(**{key: "secret"})
+    for cards, warnings in ([unset], 1), ([unset], 1), ([given, unset], 2), ([given], 2):
+        new.enqueue(cards)
+        assert drain(client, old, reraise=True).acked == 1
+        assert reported(caplog.text) == [("pay", f"'value.*.{key}'")] * warnings
+
+
 def test_a_key_that_the_type_reads_or_writes_causes_no_warning(client, caplog):
     run(client, EXPECTED)
     assert reported(caplog.text) == []
