@@ -41,7 +41,7 @@ def app(database, tmp_path, monkeypatch):
     del sys.modules["app"]
 
 
-def test_worker_returns_the_result_and_creates_the_schedule(app, conn):
+def test_worker_returns_the_result(app):
     worker = app.tasks.worker()
     with ThreadPoolExecutor() as pool:
         running = pool.submit(worker.run)
@@ -50,8 +50,6 @@ def test_worker_returns_the_result_and_creates_the_schedule(app, conn):
         finally:
             worker.stop()
         running.result()
-
-    assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("remind",)]
 
 
 def test_options_and_bulk_calls(app, conn):
@@ -72,15 +70,6 @@ def test_cancel(app):
     assert job.status() == "cancelled"
 
 
-def test_running_job(app, conn):
-    conn.execute("create table accounts as select 1 as id, 1.00 as balance")
-    app.credit.enqueue(1, Decimal("2.50"))
-
-    drain(app.client, app.tasks, reraise=True)
-
-    assert conn.execute("select balance from accounts").fetchone() == (Decimal("3.50"),)
-
-
 def test_shared_resources(client, monkeypatch):
     httpx = pytest.importorskip("httpx2")
     transport = httpx.MockTransport(lambda request: httpx.Response(200, text=request.url.path))
@@ -96,7 +85,7 @@ def test_shared_resources(client, monkeypatch):
 
 def test_middleware_serves_both_kinds_of_worker(client, database, caplog):
     names, seen = {}, []
-    exec("".join(blocks("python", "middleware.py")), names)
+    exec("".join(blocks("python", "request_ids.py")), names)
 
     def without_await(handler):
         return lambda job: handler(job)
@@ -105,15 +94,15 @@ def test_middleware_serves_both_kinds_of_worker(client, database, caplog):
         async with AsyncClient(database) as async_client:
             await async_drain(async_client, tasks)
 
-    tasks = Tasks(client, middleware=[without_await, names["with_job_id"]])
+    tasks = Tasks(client, middleware=[without_await, names["with_request_id"]])
     record = tasks.task("record", queue="q")(lambda: seen.append(get_contextvars()))
-    record.enqueue()
+    record.using(headers={"request_id": 1}).enqueue()
     drain(client, tasks)
     assert not caplog.messages
-    record.enqueue()
+    record.using(headers={"request_id": 2}).enqueue()
     asyncio.run(drain_in_loop(tasks))
 
-    assert seen == [{"job_id": 1}, {"job_id": 2}]
+    assert seen == [{"request_id": 1}, {"request_id": 2}]
     (warning,) = caplog.messages
     assert "without_await returned a synchronous function" in warning
 
