@@ -423,7 +423,7 @@ set local pgq_install.added_functions = '{
 "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
 "_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
-"_last_replacement(bigint,text)",
+"_last_replacement(bigint,text)", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
@@ -450,10 +450,10 @@ set local pgq_install.added_functions = '{
 "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
 "_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
 "_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
-"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
-"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
-"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_mean_failed_seconds(task_minute)", "_misfire_window(text,interval)",
+"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
+"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
+"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -587,10 +587,10 @@ set local pgq_install.added_functions = '{
 "_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
 "_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
 "_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_stopping_leases(integer)", "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)",
-"_sync_access_grants()", "_take_death_counts(text)", "_take_dedup_key(queue,job_request)",
-"_take_free_key(bigint,text)", "_take_job_keys(queue,job_request)",
-"_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
+"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
+"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
+"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
@@ -807,13 +807,14 @@ set local pgq_install.added_relations = '{
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
-{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopping_lease,ee169b8c680dba4c1d827d20737e1229},
-{subscription,ab6aa406bc37c013e9aeea4f826c1393}, {subscriptions,5b0f413218c992bdefc7ba24266ca0bc},
-{substate_count,f5db349a6f4809c41f5f86cb87f3a989}, {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8},
-{sweep_cursor,3da1950f233146707b9870a64d69db72}, {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
-{task_state,0dae5163d74efde9efd58460c38c06a4}, {throttle,eb9cf0ff9894641fd6f103b394355502},
-{throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {timeline,763e8f444e50332f3b56dc226bc3872c},
-{worker_report,0b93226d33b25864ecd811ac0b724c2a}, {workers,a35d8565dafc7b5143475f087f92be6e}}';
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c57e60574d69ac417b82500a479e3cbb},
+{stopping_lease,ee169b8c680dba4c1d827d20737e1229}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
+{subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
+{suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
+{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
+{throttle,eb9cf0ff9894641fd6f103b394355502}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{timeline,763e8f444e50332f3b56dc226bc3872c}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
+{workers,a35d8565dafc7b5143475f087f92be6e}}';
 
 -- Rejects a migration that would replace or drop an object of an application, or overload one of
 -- its functions. The caller has set these arrays:
@@ -1336,6 +1337,21 @@ create table stopping_lease (
 comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 comment on column stopping_lease.token is 'The token of the lease.';
+
+-- stopped_attempt: the entries of job_error whose leases expired after announce_stop.
+--
+-- _slowly_failing_jobs disregards them. Ending a job does not delete its rows:
+-- _sweep_stopped_attempts does that later.
+create table stopped_attempt (
+  job_id bigint not null,
+  number bigint not null,
+  primary key (job_id, number)
+);
+
+comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
+comment on column stopped_attempt.number is
+  'Position in the error history. The entry may have been removed since.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -4505,6 +4521,7 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
+    '_latest_failures(bigint,integer)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
     '_lease_end(job)',
     '_let_go(bigint[])',
@@ -4579,6 +4596,7 @@ begin
     '_max_tested_buckets()',
     '_may_be_suspect(text)',
     '_may_have_substate(job,timestamp with time zone)',
+    '_mean_failed_seconds(task_minute)',
     '_mend_links(integer)',
     '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
     'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
@@ -4919,6 +4937,7 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
+    '_sweep_stopped_attempts(integer)',
     '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
@@ -5235,6 +5254,7 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
+    'stopped_attempt',
     'stopping_lease',
     'subscription',
     'subscriptions',
@@ -6992,6 +7012,40 @@ end
 $$;
 
 comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
+
+-- _sweep_stopped_attempts: checks the first n rows of stopped_attempt and deletes those whose jobs
+-- have ended. It returns whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Rows behind n rows of live jobs wait until those jobs have ended.
+create or replace function _sweep_stopped_attempts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopped_attempt s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopped_attempt s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopped_attempt e
+    where e.ctid = any (examined) and not exists (select from job j where j.id = e.job_id offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_stopped_attempts is 'Private: checks the first n rows of stopped_attempt and deletes those whose jobs have ended. It returns whether more may be left.';
 
 -- _sweep_stopping_leases: checks the first n rows of stopping_lease and deletes those that no
 -- longer apply. It returns whether more may be left.
@@ -17867,7 +17921,8 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_retry_states(n)]);
 end
 $$;
 
@@ -35279,6 +35334,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
     ('stopping_lease_pkey', 'stopping_lease', 'primary',
       '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
@@ -35623,7 +35680,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'retry_state']),
+          'stopping_lease', 'stopped_attempt', 'retry_state']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -38628,13 +38685,13 @@ return set_config(
 
 comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
 
--- _record_stopped_attempts: passes the count of crashes and the state as a suspect on to the next
--- attempt of jobs whose leases have expired after announce_stop.
+-- _record_stopped_attempts: records that the leases of these jobs have expired after announce_stop,
+-- and passes the count of crashes and the state as a suspect on to their next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.
 -- Notes:  The new rows of crash_count apply only after the requeue, so _sweep_crash_counts must not
---         run in between.
+--         run in between. The caller has already added the attempts to job_error.
 create or replace function _record_stopped_attempts(job_ids bigint[])
 returns void
 language plpgsql
@@ -38649,6 +38706,15 @@ declare
   with_crashes bigint[];
   suspects bigint[];
 begin
+  insert into stopped_attempt (job_id, number)
+  select u.id, latest.number
+  from unnest(job_ids) u (id)
+  cross join lateral (
+    select e.number from job_error e where e.job_id = u.id order by e.number desc limit 1
+  ) latest
+  -- An import can bring a job back with a shorter history.
+  on conflict do nothing;
+
   with carried as (
     insert into crash_count (job_id, token, crashed_at, attempt, crashes)
     select j.id, j.token, c.crashed_at, j.attempt, c.crashes
@@ -38680,7 +38746,7 @@ begin
 end
 $$;
 
-comment on function _record_stopped_attempts is 'Private: passes the count of crashes and the state as a suspect on to the next attempt of jobs whose leases have expired after announce_stop.';
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired after announce_stop, and passes the count of crashes and the state as a suspect on to their next attempts.';
 
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
@@ -40510,69 +40576,39 @@ return 250;
 
 comment on function _lane_sample_size is 'Private: returns how many due jobs of a lane, and how many scheduled ones, doctor and stall_metrics examine.';
 
--- _last_failed_run: returns the times of a job's last two failures, and for how long the last
--- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
+-- _latest_failures: returns the last n entries of a job's error history, without the attempts that
+-- were killed after announce_stop.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
---         start. Otherwise it is a low estimate from the workers' reports of the last hour.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _last_failed_run(j job, clock timestamptz)
-returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _latest_failures(id bigint, n integer)
+returns table (number bigint, failed_at timestamptz)
 language sql
 stable
 as $$
-  select failure.previous, failure.latest, coalesce(
-    (select failure.latest - s.started_at
-      from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
-      where s.started_at >= failure.previous and s.started_at < failure.latest
-        -- Workers may have claimed and released a due job since the failure. A scheduled job has
-        -- another token only if that run was snoozed, or a later one was.
-        and (s.token = j.token or j.run_at <= clock)
-      order by s.token desc
-      limit 1),
-    (select least(
-        _seconds(max(m.seconds)),
-        failure.latest - failure.previous,
-        -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
-        -- a missing start proves nothing, because a sweep may have deleted it.
-        case when j.lease_until is null then coalesce(j.visibility_timeout,
-          (select q.visibility_timeout from queue q where q.version = j.settings)) end)
-      -- A report can arrive in the next minute. Until it does, the previous failure stands in.
-      from (
-        values (failure.previous), (failure.previous + interval '1 minute'),
-          (failure.latest), (failure.latest + interval '1 minute')
-      ) report (sent_at)
-      cross join lateral (
-        select greatest(
-          -- The mean of the failed runs, if every other run took as long as the longest one.
-          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
-          -- Quick successes make that bound useless. The longest run then counts as this job's if
-          -- its current attempt is long, and has taken twice the highest possible mean of those.
-          (select x.max_run_seconds from _attempt_start(j) s
-            where x.completed > 0 and clock - s.started_at
-              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
-          0) as seconds
-        from task_minute x
-        where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
-          and x.queue_id = _queue_of(j.lane_id)
-          and x.task = _tracked_task(j.headers -> 'task') collate "C"
-          and x.failed > 0
-        offset 0
-      ) m
-      having count(*) > 0))
-  from (
-    select min(e.failed_at) as previous, max(e.failed_at) as latest
-    from (
-      select x.failed_at from job_error x where x.job_id = j.id order by x.number desc limit 2
-    ) e
-    having count(e.failed_at) = 2
-  ) failure
-  offset 0
+  select e.number, e.failed_at from job_error e
+  where e.job_id = id
+    and not exists (
+      select from stopped_attempt s where s.job_id = e.job_id and s.number = e.number offset 0)
+  order by e.number desc
+  limit n
 $$;
 
-comment on function _last_failed_run is 'Private: returns the times of a job''s last two failures, and for how long the last failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.';
+comment on function _latest_failures is 'Private: returns the last n entries of a job''s error history, without the attempts that were killed after announce_stop.';
+
+-- _mean_failed_seconds: returns the lowest possible mean time of a minute's failed runs, or null if
+-- none failed. It assumes that every other run took as long as the longest one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _mean_failed_seconds(m task_minute)
+returns double precision
+language sql
+immutable
+return (m.run_seconds - greatest(m.runs - m.failed, 0) * m.max_run_seconds) / nullif(m.failed, 0);
+
+comment on function _mean_failed_seconds is 'Private: returns the lowest possible mean time of a minute''s failed runs, or null if none failed. It assumes that every other run took as long as the longest one.';
 
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
@@ -40618,9 +40654,13 @@ begin
     and d.replaced_at <= clock - _rollout_period()
     -- changed_at is the time at which a worker last applied the new list.
     and d.refused_at > o.changed_at
-    -- Of the workers that started since the rollout began, only later ones are still running.
-    and least(o.changed_at + report_delay, d.refused_at) < (
-      select min(w.first_seen_at) from workers w
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
       where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
         and (known.queues is null
           or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
@@ -41161,6 +41201,7 @@ comment on function _skipping_schedules is 'Private: returns the schedules that 
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
+--         Attempts that were killed after announce_stop do not count as failed.
 create or replace function _slowly_failing_jobs(clock timestamptz)
 returns table (
   queue text,
@@ -41180,6 +41221,7 @@ set jit = off
 as $$
 declare
   max_errors constant integer := 5000;
+  min_run_time constant interval := interval '1 second';
   errors bigint;
   candidates bigint[];
 begin
@@ -41204,13 +41246,29 @@ begin
   end if;
 
   return query
-  with slow as materialized (
+  with slow_task as materialized (
+    select distinct m.queue_id, m.task from task_minute m
+    where m.minute <= clock and _mean_failed_seconds(m) >= date_part('epoch', min_run_time)
+  ), slow as materialized (
     select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
       j.lease_until is not null as has_lease, counted.failures, last_run.run_time
     from job j
     cross join lateral (
       select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      -- In an outage, thousands of jobs fail quickly. Skip those for which _last_failed_run has no
+      -- evidence of a long attempt, before their histories are read.
+      where j.lease_until is not null
+        or (_queue_of(j.lane_id), _tracked_task(j.headers -> 'task') collate "C")
+          in (select t.queue_id, t.task from slow_task t)
+        or exists (select from attempt_start a where a.job_id = j.id offset 0)
       offset 0
+    ) ended (runs)
+    cross join lateral (
+      select ended.runs - count(*)::integer from stopped_attempt a
+      where a.job_id = j.id
+        -- Earlier entries precede a redrive.
+        and a.number > (select max(e.number) from job_error e where e.job_id = a.job_id)
+          - ended.runs
     ) counted (failures)
     cross join lateral (
       select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
@@ -41224,18 +41282,13 @@ begin
       and (last_run.run_time >= interval '1 minute'
         -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
         -- A release moves run_at, so the wait before the attempt counts as well as the one after.
-        or last_run.run_time >= interval '1 second'
+        or last_run.run_time >= min_run_time
           and (j.run_at <= last_run.failed_at + last_run.run_time
             or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
   )
   select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
-    clock - (
-      -- The history can begin with failures from before a redrive.
-      select min(e.failed_at)
-      from (
-        select x.failed_at from job_error x where x.job_id = s.id
-        order by x.number desc limit s.failures
-      ) e)
+    -- The history can begin with failures from before a redrive.
+    clock - (select min(f.failed_at) from _latest_failures(s.id, s.failures) f)
   from slow s
   cross join lateral (
     select v.name from queue v
@@ -41997,6 +42050,74 @@ as $$
 $$;
 
 comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
+
+-- _last_failed_run: returns the times of a job's last two failures, and for how long the last
+-- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
+--         start. Otherwise it is a low estimate from the workers' reports of the last hour.
+--         An attempt that was killed after announce_stop is never the last failure. It can be the
+--         previous one, which only bounds the start of the last.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _last_failed_run(j job, clock timestamptz)
+returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
+language sql
+stable
+as $$
+  select failure.previous, failure.latest, coalesce(
+    (select failure.latest - s.started_at
+      from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
+      where s.started_at >= failure.previous and s.started_at < failure.latest
+        -- Workers may have claimed and released a due job since the failure. A scheduled job has
+        -- another token only if that run was snoozed, or a later one was.
+        and (s.token = j.token or j.run_at <= clock)
+      order by s.token desc
+      limit 1),
+    (select least(
+        _seconds(max(m.seconds)),
+        failure.latest - failure.previous,
+        -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
+        -- a missing start proves nothing, because a sweep may have deleted it.
+        case when j.lease_until is null then coalesce(j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)) end)
+      -- A report can arrive in the next minute. Until it does, the previous failure stands in.
+      from (
+        values (failure.previous), (failure.previous + interval '1 minute'),
+          (failure.latest), (failure.latest + interval '1 minute')
+      ) report (sent_at)
+      cross join lateral (
+        select greatest(
+          _mean_failed_seconds(x),
+          -- Quick successes make that bound useless. The longest run then counts as this job's if
+          -- its current attempt is long, and has taken twice the highest possible mean of those.
+          (select x.max_run_seconds from _attempt_start(j) s
+            where x.completed > 0 and clock - s.started_at
+              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
+          0) as seconds
+        from task_minute x
+        where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
+          and x.queue_id = _queue_of(j.lane_id)
+          and x.task = _tracked_task(j.headers -> 'task') collate "C"
+          and x.failed > 0
+        offset 0
+      ) m
+      having count(*) > 0))
+  from (
+    select min(e.failed_at) as previous, max(e.failed_at) as latest
+    from (
+      select x.failed_at from job_error x
+      where x.job_id = j.id and x.number <= (select f.number from _latest_failures(j.id, 1) f)
+      order by x.number desc
+      limit 2
+    ) e
+    having count(e.failed_at) = 2
+  ) failure
+  offset 0
+$$;
+
+comment on function _last_failed_run is 'Private: returns the times of a job''s last two failures, and for how long the last failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.';
 
 -- _function_findings: returns doctor's findings about functions that were changed, added,
 -- dropped or overloaded.

@@ -22,7 +22,7 @@ FEATURES = {
         passed_producer""",
     "Attempts and errors": """job_error retry_state run_limit attempt_start custom_lease
         starts_known_from""",
-    "Crashes": "suspect crash_count stopping_lease",
+    "Crashes": "suspect crash_count stopping_lease stopped_attempt",
     "Dead jobs and follow-up jobs": """dead_job job_retention dead_purge dead_scan failure_hook
         follow_up""",
     "History": "done_job done_job_expiring done_job_permanent done_job_legacy",

@@ -182,6 +182,12 @@ create table stopping_lease (
   primary key (job_id, token)
 );
 
+create table stopped_attempt (
+  job_id bigint not null,
+  number bigint not null,
+  primary key (job_id, number)
+);
+
 create table run_limit (
   job_id bigint not null,
   token bigint not null,

@@ -32,6 +32,203 @@ return pg_snapshot_xmax(pg_current_snapshot())::text::bigint;
 
 comment on function _ended_transactions is 'Private: returns a number that grows by about one for each writing transaction that ends on the server.';
 
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
+language sql
+immutable
+set search_path from current
+as $$
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
+      '(id, keep_until)'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until) where isfinite(counted_until)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
+$$;
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -195,6 +392,123 @@ as $$
       ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
       ('_now', 'function', '{observer,admin}', '0001', null)
   ) v (name, kind, capabilities, release, route)
+$$;
+
+create or replace function _last_failed_run(j job, clock timestamptz)
+returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
+language sql
+stable
+as $$
+  select failure.previous, failure.latest, coalesce(
+    (select failure.latest - s.started_at
+      from (select * from attempt_start x where x.job_id = j.id order by x.token desc limit 5) s
+      where s.started_at >= failure.previous and s.started_at < failure.latest
+        -- Workers may have claimed and released a due job since the failure. A scheduled job has
+        -- another token only if that run was snoozed, or a later one was.
+        and (s.token = j.token or j.run_at <= clock)
+      order by s.token desc
+      limit 1),
+    (select least(
+        _seconds(max(m.seconds)),
+        failure.latest - failure.previous,
+        -- An attempt without a heartbeat ended within its first lease. Once the job runs again,
+        -- a missing start proves nothing, because a sweep may have deleted it.
+        case when j.lease_until is null then coalesce(j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)) end)
+      -- A report can arrive in the next minute. Until it does, the previous failure stands in.
+      from (
+        values (failure.previous), (failure.previous + interval '1 minute'),
+          (failure.latest), (failure.latest + interval '1 minute')
+      ) report (sent_at)
+      cross join lateral (
+        select greatest(
+          _mean_failed_seconds(x),
+          -- Quick successes make that bound useless. The longest run then counts as this job's if
+          -- its current attempt is long, and has taken twice the highest possible mean of those.
+          (select x.max_run_seconds from _attempt_start(j) s
+            where x.completed > 0 and clock - s.started_at
+              >= _seconds(greatest(60, 2 * x.run_seconds / nullif(x.completed, 0)))),
+          0) as seconds
+        from task_minute x
+        where x.minute = date_bin('1 minute', report.sent_at, 'epoch')
+          and x.queue_id = _queue_of(j.lane_id)
+          and x.task = _tracked_task(j.headers -> 'task') collate "C"
+          and x.failed > 0
+        offset 0
+      ) m
+      having count(*) > 0))
+  from (
+    select min(e.failed_at) as previous, max(e.failed_at) as latest
+    from (
+      select x.failed_at from job_error x
+      where x.job_id = j.id and x.number <= (select f.number from _latest_failures(j.id, 1) f)
+      order by x.number desc
+      limit 2
+    ) e
+    having count(e.failed_at) = 2
+  ) failure
+  offset 0
+$$;
+
+create or replace function _latest_failures(id bigint, n integer)
+returns table (number bigint, failed_at timestamptz)
+language sql
+stable
+as $$
+  select e.number, e.failed_at from job_error e
+  where e.job_id = id
+    and not exists (
+      select from stopped_attempt s where s.job_id = e.job_id and s.number = e.number offset 0)
+  order by e.number desc
+  limit n
+$$;
+
+comment on function _latest_failures is 'Private: returns the last n entries of a job''s error history, without the attempts that were killed after announce_stop.';
+
+create or replace function _mean_failed_seconds(m task_minute)
+returns double precision
+language sql
+immutable
+return (m.run_seconds - greatest(m.runs - m.failed, 0) * m.max_run_seconds) / nullif(m.failed, 0);
+
+comment on function _mean_failed_seconds is 'Private: returns the lowest possible mean time of a minute''s failed runs, or null if none failed. It assumes that every other run took as long as the longest one.';
+
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  -- A named application passes no queues, so its remaining schedules supply them.
+  cross join lateral (
+    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
+  ) known (queues)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
+        and (known.queues is null
+          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
+  group by o.schedule, o.application;
+end
 $$;
 
 create or replace function _notify_findings()
@@ -773,6 +1087,7 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
+    '_latest_failures(bigint,integer)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
     '_lease_end(job)',
     '_let_go(bigint[])',
@@ -847,6 +1162,7 @@ begin
     '_max_tested_buckets()',
     '_may_be_suspect(text)',
     '_may_have_substate(job,timestamp with time zone)',
+    '_mean_failed_seconds(task_minute)',
     '_mend_links(integer)',
     '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
     'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
@@ -1187,6 +1503,7 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
+    '_sweep_stopped_attempts(integer)',
     '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
@@ -1503,6 +1820,7 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
+    'stopped_attempt',
     'stopping_lease',
     'subscription',
     'subscriptions',
@@ -1535,6 +1853,62 @@ stable
 return date_bin('30 s', clock, 'epoch') + interval '30 s';
 
 comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
+
+create or replace function _record_stopped_attempts(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  with_crashes bigint[];
+  suspects bigint[];
+begin
+  insert into stopped_attempt (job_id, number)
+  select u.id, latest.number
+  from unnest(job_ids) u (id)
+  cross join lateral (
+    select e.number from job_error e where e.job_id = u.id order by e.number desc limit 1
+  ) latest
+  -- An import can bring a job back with a shorter history.
+  on conflict do nothing;
+
+  with carried as (
+    insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+    select j.id, j.token, c.crashed_at, j.attempt, c.crashes
+    from job j
+    cross join lateral (
+      select * from crash_count i
+      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      offset 0
+    ) c
+    where j.id = any (job_ids)
+    -- An import can bring a job back with an earlier token.
+    on conflict do nothing
+    returning job_id
+  ), still_suspected as (
+    update suspect s
+    set attempt = s.attempt + 1, holder = null
+    where s.job_id = any (job_ids)
+      and s.attempt = (select j.attempt from job j where j.id = s.job_id)
+      -- A row without a limit only records that an attempt did not crash.
+      and s.max_held < _max_integer()
+    returning s.job_id
+  )
+  select array(select * from carried), array(select * from still_suspected)
+  into with_crashes, suspects;
+
+  -- The other jobs get the error of an expired lease too, but their next crash is their first.
+  perform _record_reported_failures(
+    array(select unnest(job_ids) except select unnest(with_crashes || suspects)));
+end
+$$;
+
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired after announce_stop, and passes the count of crashes and the state as a suspect on to their next attempts.';
 
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -1631,6 +2005,184 @@ volatile
 return set_config(_setting_name('advice'), state::text, false);
 
 comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+
+create or replace function _slowly_failing_jobs(clock timestamptz)
+returns table (
+  queue text,
+  task text,
+  job_id bigint,
+  failures integer,
+  run_time interval,
+  duration interval
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_errors constant integer := 5000;
+  min_run_time constant interval := interval '1 second';
+  errors bigint;
+  candidates bigint[];
+begin
+  -- The error histories lead to a retry even if it waits in the middle of a backlog. Their index
+  -- rules out the many jobs that have failed only once or twice.
+  select count(*), array_agg(distinct e.job_id) filter (where e.number >= _failure_threshold())
+  into errors, candidates
+  from (
+    select x.job_id, x.number from job_error x
+    order by x.job_id desc, x.number desc limit max_errors
+  ) e;
+
+  -- Many histories, such as those of dead jobs, must not hide the jobs that run now or next.
+  if errors = max_errors then
+    candidates := candidates || array(
+      select j.id
+      from queue q
+      cross join _queue_lanes(q.id, clock) l
+      cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+      cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+      where q.current and _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold());
+  end if;
+
+  return query
+  with slow_task as materialized (
+    select distinct m.queue_id, m.task from task_minute m
+    where m.minute <= clock and _mean_failed_seconds(m) >= date_part('epoch', min_run_time)
+  ), slow as materialized (
+    select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
+      j.lease_until is not null as has_lease, counted.failures, last_run.run_time
+    from job j
+    cross join lateral (
+      select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      -- In an outage, thousands of jobs fail quickly. Skip those for which _last_failed_run has no
+      -- evidence of a long attempt, before their histories are read.
+      where j.lease_until is not null
+        or (_queue_of(j.lane_id), _tracked_task(j.headers -> 'task') collate "C")
+          in (select t.queue_id, t.task from slow_task t)
+        or exists (select from attempt_start a where a.job_id = j.id offset 0)
+      offset 0
+    ) ended (runs)
+    cross join lateral (
+      select ended.runs - count(*)::integer from stopped_attempt a
+      where a.job_id = j.id
+        -- Earlier entries precede a redrive.
+        and a.number > (select max(e.number) from job_error e where e.job_id = a.job_id)
+          - ended.runs
+    ) counted (failures)
+    cross join lateral (
+      select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
+      offset 0
+    ) last_run
+    where j.id = any (candidates)
+      -- A suspended or parked job cannot take a slot.
+      and j.run_at < 'infinity'
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      and (last_run.run_time >= interval '1 minute'
+        -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
+        -- A release moves run_at, so the wait before the attempt counts as well as the one after.
+        or last_run.run_time >= min_run_time
+          and (j.run_at <= last_run.failed_at + last_run.run_time
+            or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
+  )
+  select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
+    -- The history can begin with failures from before a redrive.
+    clock - (select min(f.failed_at) from _latest_failures(s.id, s.failures) f)
+  from slow s
+  cross join lateral (
+    select v.name from queue v
+    where v.id = _queue_of(s.lane_id) and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  -- A job can have reached a sleep or a wait since it failed.
+  where s.has_lease or _substate(s.id, clock) = 'retrying';
+end
+$$;
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease', 'stopped_attempt', 'retry_state']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_retry_states(n)]);
+end
+$$;
+
+create or replace function _sweep_stopped_attempts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopped_attempt s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopped_attempt s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopped_attempt e
+    where e.ctid = any (examined) and not exists (select from job j where j.id = e.job_id offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_stopped_attempts is 'Private: checks the first n rows of stopped_attempt and deletes those whose jobs have ended. It returns whether more may be left.';
 
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -1867,3 +2419,10 @@ Example:
   select format('listen %I', pgq_sql.wait_begin(queue => 'emails'));
   select pgq_sql.wait_end(queue => 'emails');
 $comment$;
+
+comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+
+comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
+
+comment on column stopped_attempt.number is
+  'Position in the error history. The entry may have been removed since.';

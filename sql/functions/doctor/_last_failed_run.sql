@@ -5,6 +5,8 @@
 -- Raises: nothing.
 -- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
 --         start. Otherwise it is a low estimate from the workers' reports of the last hour.
+--         An attempt that was killed after announce_stop is never the last failure. It can be the
+--         previous one, which only bounds the start of the last.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _last_failed_run(j job, clock timestamptz)
 returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
@@ -34,8 +36,7 @@ as $$
       ) report (sent_at)
       cross join lateral (
         select greatest(
-          -- The mean of the failed runs, if every other run took as long as the longest one.
-          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
+          _mean_failed_seconds(x),
           -- Quick successes make that bound useless. The longest run then counts as this job's if
           -- its current attempt is long, and has taken twice the highest possible mean of those.
           (select x.max_run_seconds from _attempt_start(j) s
@@ -53,7 +54,10 @@ as $$
   from (
     select min(e.failed_at) as previous, max(e.failed_at) as latest
     from (
-      select x.failed_at from job_error x where x.job_id = j.id order by x.number desc limit 2
+      select x.failed_at from job_error x
+      where x.job_id = j.id and x.number <= (select f.number from _latest_failures(j.id, 1) f)
+      order by x.number desc
+      limit 2
     ) e
     having count(e.failed_at) = 2
   ) failure

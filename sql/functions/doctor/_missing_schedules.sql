@@ -29,9 +29,13 @@ begin
     and d.replaced_at <= clock - _rollout_period()
     -- changed_at is the time at which a worker last applied the new list.
     and d.refused_at > o.changed_at
-    -- Of the workers that started since the rollout began, only later ones are still running.
-    and least(o.changed_at + report_delay, d.refused_at) < (
-      select min(w.first_seen_at) from workers w
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
       where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
         and (known.queues is null
           or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))

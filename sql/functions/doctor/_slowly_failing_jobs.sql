@@ -4,6 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
+--         Attempts that were killed after announce_stop do not count as failed.
 create or replace function _slowly_failing_jobs(clock timestamptz)
 returns table (
   queue text,
@@ -23,6 +24,7 @@ set jit = off
 as $$
 declare
   max_errors constant integer := 5000;
+  min_run_time constant interval := interval '1 second';
   errors bigint;
   candidates bigint[];
 begin
@@ -47,13 +49,29 @@ begin
   end if;
 
   return query
-  with slow as materialized (
+  with slow_task as materialized (
+    select distinct m.queue_id, m.task from task_minute m
+    where m.minute <= clock and _mean_failed_seconds(m) >= date_part('epoch', min_run_time)
+  ), slow as materialized (
     select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
       j.lease_until is not null as has_lease, counted.failures, last_run.run_time
     from job j
     cross join lateral (
       select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      -- In an outage, thousands of jobs fail quickly. Skip those for which _last_failed_run has no
+      -- evidence of a long attempt, before their histories are read.
+      where j.lease_until is not null
+        or (_queue_of(j.lane_id), _tracked_task(j.headers -> 'task') collate "C")
+          in (select t.queue_id, t.task from slow_task t)
+        or exists (select from attempt_start a where a.job_id = j.id offset 0)
       offset 0
+    ) ended (runs)
+    cross join lateral (
+      select ended.runs - count(*)::integer from stopped_attempt a
+      where a.job_id = j.id
+        -- Earlier entries precede a redrive.
+        and a.number > (select max(e.number) from job_error e where e.job_id = a.job_id)
+          - ended.runs
     ) counted (failures)
     cross join lateral (
       select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
@@ -67,18 +85,13 @@ begin
       and (last_run.run_time >= interval '1 minute'
         -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
         -- A release moves run_at, so the wait before the attempt counts as well as the one after.
-        or last_run.run_time >= interval '1 second'
+        or last_run.run_time >= min_run_time
           and (j.run_at <= last_run.failed_at + last_run.run_time
             or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
   )
   select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
-    clock - (
-      -- The history can begin with failures from before a redrive.
-      select min(e.failed_at)
-      from (
-        select x.failed_at from job_error x where x.job_id = s.id
-        order by x.number desc limit s.failures
-      ) e)
+    -- The history can begin with failures from before a redrive.
+    clock - (select min(f.failed_at) from _latest_failures(s.id, s.failures) f)
   from slow s
   cross join lateral (
     select v.name from queue v

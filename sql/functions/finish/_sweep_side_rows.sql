@@ -15,6 +15,7 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_retry_states(n)]);
 end
 $$;

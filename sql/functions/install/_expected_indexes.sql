@@ -181,6 +181,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
     ('stopping_lease_pkey', 'stopping_lease', 'primary',
       '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',

@@ -509,6 +509,7 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
+    '_latest_failures(bigint,integer)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
     '_lease_end(job)',
     '_let_go(bigint[])',
@@ -583,6 +584,7 @@ begin
     '_max_tested_buckets()',
     '_may_be_suspect(text)',
     '_may_have_substate(job,timestamp with time zone)',
+    '_mean_failed_seconds(task_minute)',
     '_mend_links(integer)',
     '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
     'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
@@ -923,6 +925,7 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
+    '_sweep_stopped_attempts(integer)',
     '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
@@ -1239,6 +1242,7 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
+    'stopped_attempt',
     'stopping_lease',
     'subscription',
     'subscriptions',

@@ -1,10 +1,10 @@
--- _record_stopped_attempts: passes the count of crashes and the state as a suspect on to the next
--- attempt of jobs whose leases have expired after announce_stop.
+-- _record_stopped_attempts: records that the leases of these jobs have expired after announce_stop,
+-- and passes the count of crashes and the state as a suspect on to their next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.
 -- Notes:  The new rows of crash_count apply only after the requeue, so _sweep_crash_counts must not
---         run in between.
+--         run in between. The caller has already added the attempts to job_error.
 create or replace function _record_stopped_attempts(job_ids bigint[])
 returns void
 language plpgsql
@@ -19,6 +19,15 @@ declare
   with_crashes bigint[];
   suspects bigint[];
 begin
+  insert into stopped_attempt (job_id, number)
+  select u.id, latest.number
+  from unnest(job_ids) u (id)
+  cross join lateral (
+    select e.number from job_error e where e.job_id = u.id order by e.number desc limit 1
+  ) latest
+  -- An import can bring a job back with a shorter history.
+  on conflict do nothing;
+
   with carried as (
     insert into crash_count (job_id, token, crashed_at, attempt, crashes)
     select j.id, j.token, c.crashed_at, j.attempt, c.crashes

@@ -27,7 +27,7 @@ STORAGE = """
     where relnamespace = 'pgq_sql'::regnamespace and relkind not in ('v', 'c')
       and relname !~ '^(job_wait|pruned_pause|death_count|given_retry_limit|task_minute)'
       and relname !~ '^(crash_count|failure_hook|follow_up|step_failure|queue_pause)'
-      and relname !~ '^(passed_producer|retry_state|stopping_lease)'"""
+      and relname !~ '^(passed_producer|retry_state|stopping_lease|stopped_attempt)'"""
 
 
 @pytest.fixture

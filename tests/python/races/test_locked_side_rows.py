@@ -67,6 +67,13 @@ def test_sweep_skips_a_locked_crash_count(stage):
     stage.race(Race([], lock_all("crash_count"), sweep, True, [], then={left: 1}))
 
 
+def test_sweep_skips_a_locked_stopped_attempt(stage):
+    stage.conn.execute("insert into stopped_attempt values (1, 1)")
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from stopped_attempt"
+    stage.race(Race([], lock_all("stopped_attempt"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0
+
+
 def test_sweep_skips_a_locked_stopping_lease(stage):
     stage.conn.execute("insert into stopping_lease values (1, 1)")
     sweep, left = "count(*) > 0 from sweep()", "count(*) from stopping_lease"

@@ -12,6 +12,7 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.web import create_app
 from support.commands.cli import pgq
 from support.pages import set_clock
+from support.schema.cost import buffers
 
 DAY = timedelta(days=1)
 ODD = "it's \\ \"odd\" .find_jobs('&"
@@ -244,3 +245,18 @@ def test_a_finding_about_a_queue_links_to_the_jobs_in_its_state(client, at, web)
     client.enqueue("q", delay=DAY)
     at(301)
     assert linked_jobs(web, "backlog") == linked_jobs(web, "no live worker") == {ready}
+
+
+def test_quick_failures_add_little_to_a_scrape(conn, client, at):
+    jobs = 200
+    client.enqueue_many("q", [{}] * jobs)
+    costs = []
+    for minute in range(3):
+        at(60 * minute)
+        conn.execute(
+            """select pgq_sql.retry(job_id, token, error => 'refused', delay => '30 s')
+            from pgq_sql.claim('q', 'w', %s)""",
+            [jobs],
+        )
+        costs.append(buffers(conn, "select * from pgq_sql.stall_metrics()", warm_up=True))
+    assert costs[2] - costs[1] < 5 * jobs

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(35);
+select plan(45);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -43,6 +43,17 @@ begin
     )::jsonb)
     from unnest(successes || reported) run
     having reported is not null;
+  end loop;
+end
+$$;
+-- The worker is killed five minutes into each of n attempts.
+create function pg_temp.kill_runs(n integer, announced boolean default true)
+returns void language plpgsql as $$
+begin
+  for i in 1..n loop
+    perform pg_temp.run('5 min');
+    perform announce_stop(array[job_id], array[token]) from jobs where announced;
+    perform pg_temp.pass('6 min'), pg_temp.swept();
   end loop;
 end
 $$;
@@ -147,6 +158,34 @@ select ok(not pg_temp.found(), 'a job that has reached a wait is exempt');
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min'), pg_temp.run('0');
 select pg_temp.settle('release', 'a', $$, delay => '1 min'$$);
 select ok(not pg_temp.found(), 'so is one that has been snoozed');
+
+select pg_temp.fresh(), pg_temp.kill_runs(3);
+select ok(not pg_temp.found(), 'kills after announced stops are no failures');
+select pg_temp.run('5 min');
+select ok(not pg_temp.found(), 'also during the next attempt');
+select pg_temp.settle('release', 'a'), pg_temp.kill_runs(20), pg_temp.fail_runs(2, '5 min', '1 s');
+select ok(not pg_temp.found(), 'they do not add to two failures, even if the history is trimmed');
+select pg_temp.fail_runs(1, '5 min');
+select is(
+  (select date_trunc('second', duration) from stall_metrics() where kind = 'failing'), '602 s',
+  'the third failure is reported, and the stall began with the first');
+select pg_temp.kill_runs(1);
+select ok(pg_temp.found(), 'a further kill does not hide the failures');
+select dead_letter_job(pg_temp.id('a'));
+select redrive(array[pg_temp.id('a')]), pg_temp.fail_runs(3, '5 min');
+select ok(pg_temp.found(), 'nor do kills before a redrive');
+
+select pg_temp.fresh(), pg_temp.fail_runs(3, '0', '1 s'), pg_temp.kill_runs(1);
+select ok(not pg_temp.found(), 'a killed attempt does not make quick failures long');
+
+select pg_temp.fresh(), pg_temp.kill_runs(3, announced => false);
+select ok(pg_temp.found(), 'kills without an announcement are failures');
+select is_empty('select from stopped_attempt', 'a sweep deletes the records of ended jobs');
+
+select pg_temp.fresh(), pg_temp.fail_runs(2, '5 min'), pg_temp.run('5 min');
+select announce_stop(array[job_id], array[token]) from jobs;
+select pg_temp.settle('retry', 'a');
+select ok(pg_temp.found(), 'a failure that a stopping worker reports counts');
 
 select pg_temp.fresh(), pg_temp.fail_runs(3, '5 min');
 insert into job_error (job_id, number, failed_job_id)

@@ -57,6 +57,7 @@ INLINED = [
     "_running_jobs",
     "_long_running_jobs",
     "_last_failed_run",
+    "_latest_failures",
     "_group_stall",
     "_skipping_schedules",
     "_has_unknown_task",
