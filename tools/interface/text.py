@@ -34,11 +34,16 @@ def difference(old: Interface, new: Interface) -> Interface:
     return changed | {name: REMOVED for name in old if name not in new}
 
 
+def version_numbers(version: str) -> tuple[int, ...]:
+    """Return a version in a form that sorts correctly. As text, 0.10.0 precedes 0.2.0."""
+    return tuple(map(int, version.split(".")))
+
+
 def snapshots(folder: Path = FOLDER) -> dict[str, Interface]:
     """Return the whole interface of each recorded version, oldest first."""
     found: dict[str, Interface] = {}
     interface: Interface = {}
-    for path in sorted(folder.glob("*.txt"), key=lambda path: [*map(int, path.stem.split("."))]):
+    for path in sorted(folder.glob("*.txt"), key=lambda path: version_numbers(path.stem)):
         merged = interface | parse(path.read_text("utf-8"))
         interface = {name: lines for name, lines in merged.items() if lines != REMOVED}
         found[path.stem] = interface

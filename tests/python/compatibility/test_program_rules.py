@@ -115,7 +115,7 @@ def test(pytestconfig, pgq_database):
     assert has_router == (source / "pgq_sql/router").exists()
     child = [sys.executable, "-I", "-c", "import pgq_sql; print(pgq_sql.__file__)"]
     assert subprocess.check_output(child, env={{}}, text=True).strip() == pgq_sql.__file__
-    assert importlib.metadata.version("pgq_sql").startswith({release!r})
+    assert importlib.metadata.version("pgq_sql").startswith("{release}.")
     assert f" {release}." in subprocess.check_output(["pgq", "--version"], text=True)
     for dsn in pgq_database, {dsn!r}:
         with psycopg.connect(dsn) as conn:

@@ -10,7 +10,7 @@ import pytest
 
 from interface.sample_tasks import CALLS, VARIADIC, echo_tasks
 from interface.samples import run_tasks
-from interface.text import FOLDER
+from interface.text import FOLDER, version_numbers
 from pgq_sql import Client
 from pgq_sql.testing import drain
 from support.commands.cli import pgq, pgq_json
@@ -97,7 +97,7 @@ def test_imported_steps_and_group_limits_apply(folder, database):
 
 
 def test_imported_waits_limits_and_dead_trees_apply(folder, database):
-    if folder.name < "0.4":
+    if version_numbers(folder.name) < (0, 4):
         pytest.skip("the release did not store these")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     with Client(database) as client:
@@ -114,7 +114,7 @@ def test_imported_waits_limits_and_dead_trees_apply(folder, database):
 
 
 def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
-    if folder.name < "0.5":
+    if version_numbers(folder.name) < (0, 5):
         pytest.skip("the release did not store these")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     with Client(database) as client:
@@ -134,7 +134,7 @@ def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
 
 
 def test_an_imported_retry_state_applies(folder, database):
-    if folder.name < "0.7":
+    if version_numbers(folder.name) < (0, 7):
         pytest.skip("the release had no retry state")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     assert "syncs" in pgq(database, "jobs", "--state", "retrying").out
