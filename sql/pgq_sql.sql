@@ -323,8 +323,8 @@ set local pgq_install.added_functions = '{
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
 "_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
-"_earlier_version(text,text[],text[])", "_empty_legacy_tables()", "_end_of_waits(bigint,text[])",
-"_end_wait(bigint,text,text,text)", "_ended_transactions()",
+"_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
+"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -3950,74 +3950,12 @@ $$;
 
 comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
 
--- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
+-- _early_objects: returns the part of _own_objects that the releases up to 0008 install.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
-create or replace function _is_own_function(signature text)
-returns boolean
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from _own_objects() o
-    where o.kind = 'function' and o.name = replace(signature, '"', ''));
-end
-$$;
-
-comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
-
--- _option_keys: returns one row for each key that the `options` of a job, batch or queue may have.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  `make sql` copies the rows to the Python package.
---         type is the SQL type that the JSON value represents.
---         release is the first release that has the key.
---         in_follow_up says whether the job that on_failure enqueues may have the option.
-create or replace function _option_keys()
-returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
-language sql
-immutable
-set search_path from current
-as $$
-  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
-  from (
-    values
-      ('attempt', 'integer', '0002', '{jobs}', false),
-      ('child_results', 'jsonb', '0002', '{jobs}', false),
-      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
-      ('dedup_offset', 'interval', '0002', '{jobs}', false),
-      ('external_id', 'text', '0002', '{jobs}', false),
-      ('group_order', 'text', '0002', '{queues}', false),
-      ('group_rate_interval', 'interval', '0003', '{queues}', false),
-      ('group_rate_limit', 'integer', '0003', '{queues}', false),
-      ('items', 'jsonb', '0002', '{batches}', false),
-      ('keep_dead', 'interval', '0003', '{jobs}', true),
-      ('keep_done', 'interval', '0002', '{jobs}', true),
-      ('last_error', 'text', '0002', '{jobs}', false),
-      ('max_backlog', 'integer', '0002', '{queues}', false),
-      ('max_crashes', 'integer', '0006', '{queues}', false),
-      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
-      ('on_failure', 'jsonb', '0005', '{jobs}', false),
-      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
-      ('suspended', 'boolean', '0002', '{jobs}', false)
-  ) v (name, type, release, applies_to, in_follow_up)
-$$;
-
-comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
-
--- _own_objects: returns the signature of each function, and the name of each table, view, sequence
--- and type, that this release or an earlier one installs.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
---         prints it, without quotes. A migration can leave objects of earlier releases in place.
-create or replace function _own_objects()
+-- Notes:  `make sql` generates this file. Do not edit it.
+create or replace function _early_objects()
 returns table (kind text, name text)
 language plpgsql
 immutable
@@ -4045,7 +3983,6 @@ begin
     '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
     '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
     '_advance_watermarks(bigint)',
-    '_advice_state()',
     '_ailing_schedules()',
     '_align_window(bigint,interval,interval)',
     '_all_lanes()',
@@ -4080,13 +4017,10 @@ begin
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
     '_backoff(integer,text,double precision,interval,interval,numrange)',
-    '_batch_items(jsonb,integer,text[],interval[],timestamp with time '
-    'zone[],text,interval,interval,jsonb)',
-    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[],text[])',
+    '_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)',
+    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])',
     '_begin_sweep(text,integer)',
-    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with '
-    'time zone)',
+    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)',
     '_blocked_in_group(job)',
     '_boolean_option(jsonb,text)',
     '_broken_indexes()',
@@ -4100,8 +4034,7 @@ begin
     '_bury_expired(integer,boolean)',
     '_bury_orphans(bigint,integer)',
     '_call_enqueue(text,job_request)',
-    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with '
-    'time zone)',
+    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)',
     '_can_replay(jsonb)',
     '_can_run(bigint)',
     '_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -4127,8 +4060,7 @@ begin
     '_check_alignment(jsonb,text,interval)',
     '_check_arrays(text[],text[])',
     '_check_batch(jsonb[],text[])',
-    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time '
-    'zone[],text[])',
+    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
     '_check_bound(integer)',
     '_check_bulk_caller()',
     '_check_caller(regproc)',
@@ -4164,8 +4096,7 @@ begin
     '_check_queue_name(text)',
     '_check_queue_options(jsonb)',
     '_check_record(text,jsonb,text[],text[])',
-    '_check_run_options(integer,interval,interval,text,double '
-    'precision,interval,interval,numrange)',
+    '_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)',
     '_check_run_time(timestamp with time zone,interval)',
     '_check_schedule(text,text,interval,text)',
     '_check_schedule_runs(schedule,timestamp with time zone)',
@@ -4177,8 +4108,7 @@ begin
     '_check_topic(text)',
     '_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)',
     '_checked_request(job_request)',
-    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time '
-    'zone)',
+    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)',
     '_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)',
     '_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)',
     '_claim_budget_bytes()',
@@ -4204,7 +4134,6 @@ begin
     '_column_write_privileges()',
     '_commit_check_interval()',
     '_complete_request(queue,job_request)',
-    '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_copy_errors(bigint,bigint)',
     '_count_by_error(jsonb,integer)',
     '_count_deaths(text,bigint,timestamp with time zone)',
@@ -4226,10 +4155,8 @@ begin
     '_dead_member(bigint)',
     '_dead_scan_start(bigint,timestamp with time zone)',
     '_dead_tree_ids(bigint[],boolean)',
-    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with'
-    ' time zone)',
-    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time '
-    'zone)',
+    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)',
+    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)',
     '_declaration_status(schedule_declaration)',
     '_declare_schedule(schedule_declaration,jsonb)',
     '_declined_locks()',
@@ -4262,16 +4189,11 @@ begin
     '_empty_legacy_tables()',
     '_end_of_waits(bigint,text[])',
     '_end_wait(bigint,text,text,text)',
-    '_ended_transactions()',
     '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
     '_enqueue_each(queue,job_request[],text[])',
     '_enqueue_follow_up(job,text,text)',
-    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
-    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
-    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time '
-    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
-    'text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb)',
     '_enqueue_tick(schedule,timestamp with time zone)',
     '_enter_timeline()',
     '_entomb(bigint[],text,text[],bigint[])',
@@ -4376,8 +4298,7 @@ begin
     '_group_lock_key(bigint,text)',
     '_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
     '_group_stall(queue,timestamp with time zone)',
-    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
-    'time zone)',
+    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_handle_failover()',
     '_has_begun(bigint)',
     '_has_done_day(timestamp with time zone)',
@@ -4428,15 +4349,11 @@ begin
     '_index_repair(text,text,text,text)',
     '_inherit_delay(job,interval,timestamp with time zone)',
     '_input_index(bigint,bigint[],integer[])',
-    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[])',
+    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])',
     '_insert_job(queue,job_request)',
     '_insert_job_with_options(queue,job_request)',
-    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[],integer,interval,interval,text,double '
-    'precision,interval,interval,numrange)',
-    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[])',
+    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)',
+    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])',
     '_insert_new_job(queue,job_request,bigint)',
     '_insert_plain_batch(queue,jsonb[])',
     '_insert_restored_job(done_job)',
@@ -4447,8 +4364,7 @@ begin
     '_is_ascending(bigint[])',
     '_is_dead_letter(jsonb)',
     '_is_declared_shared()',
-    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
-    'zone)',
+    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
     '_is_held_back(queue,text)',
     '_is_in_sorted(bigint,bigint[])',
@@ -4474,8 +4390,7 @@ begin
     '_is_valid_duration(interval)',
     '_is_valid_external_id(jsonb)',
     '_is_valid_headers(jsonb,integer)',
-    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with'
-    ' time zone)',
+    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)',
     '_is_valid_key(text)',
     '_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)',
     '_is_valid_priority(integer)',
@@ -4518,10 +4433,8 @@ begin
     '_lane_sample_size()',
     '_lane_sweep_is_due(mark,timestamp with time zone)',
     '_lapsed(bigint,timestamp with time zone,bigint,integer)',
-    '_last_failed_run(job,timestamp with time zone)',
     '_last_lane(bigint)',
     '_last_replacement(bigint,text)',
-    '_latest_failures(bigint,integer)',
     '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
     '_lease_end(job)',
     '_let_go(bigint[])',
@@ -4571,8 +4484,7 @@ begin
     '_loose_end(bigint,bigint,text,text,boolean)',
     '_lost(bigint,text)',
     '_lost_or_gone(bigint)',
-    '_lowest_sufficient(double precision,text,double precision,double precision,double '
-    'precision,double precision,double precision,double precision,double precision)',
+    '_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)',
     '_maintain_for_claim(bigint)',
     '_maintain_queue(bigint)',
     '_maintenance_failed_at(bigint)',
@@ -4596,14 +4508,10 @@ begin
     '_max_tested_buckets()',
     '_may_be_suspect(text)',
     '_may_have_substate(job,timestamp with time zone)',
-    '_mean_failed_seconds(task_minute)',
     '_mend_links(integer)',
-    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
-    'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
-    'eger,text[])',
+    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
     '_misfire_window(text,interval)',
     '_missing_follow_up_queues(integer)',
-    '_missing_schedules(timestamp with time zone)',
     '_move_group_cursor(bigint,bigint,text)',
     '_move_to_dead(bigint[],text,text[],bigint[])',
     '_must_wait(bigint,text)',
@@ -4614,8 +4522,7 @@ begin
     '_new_run_time(timestamp with time zone,interval)',
     '_next_claim(queue)',
     '_next_due(queue)',
-    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time '
-    'zone,integer)',
+    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_job_id()',
     '_next_maintenance_at(bigint)',
     '_next_queues(bigint,bigint)',
@@ -4623,21 +4530,18 @@ begin
     '_next_tick(bigint[],interval,text,timestamp with time zone)',
     '_next_time(bigint[],timestamp without time zone)',
     '_next_token(bigint,bigint)',
-    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time '
-    'zone)',
+    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)',
     '_no_idle_consumer(bigint)',
     '_no_job()',
     '_no_open_producer(bigint)',
     '_nobody_waits(bigint)',
     '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
     '_nothing_to_sweep(bigint,timestamp with time zone)',
-    '_notify_findings()',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
     '_notify_of_jobs(bigint,boolean,boolean)',
     '_notify_queue_change(queue,boolean)',
     '_notify_running(bigint[])',
-    '_notify_waiters()',
     '_now()',
     '_obtain_external_id(bigint,text,bigint[])',
     '_old_xid_age(timestamp with time zone)',
@@ -4658,8 +4562,7 @@ begin
     '_page_of_jobs(jsonb,bigint,integer)',
     '_park_dependents(bigint[])',
     '_park_group_backlog(queue,integer)',
-    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time '
-    'zone)',
+    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)',
     '_parse_cron(text)',
     '_parse_cron_field(text,integer)',
     '_pass_key(bigint,text,bigint)',
@@ -4675,8 +4578,6 @@ begin
     '_policy_frees_key_on_claim(text)',
     '_policy_serializes(text)',
     '_poll_queues(text[],boolean)',
-    '_polling_lock_key(timestamp with time zone)',
-    '_polling_period_end(timestamp with time zone)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
     '_prepare_first_registration()',
@@ -4712,8 +4613,7 @@ begin
     '_reconfigured_letter(jsonb)',
     '_record_crashes(bigint[])',
     '_record_deadline(bigint,bigint,interval,timestamp with time zone)',
-    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time '
-    'zone)',
+    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)',
     '_record_errors(bigint[],text[])',
     '_record_expiry_check(bigint,timestamp with time zone)',
     '_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
@@ -4800,8 +4700,7 @@ begin
     '_role_capabilities()',
     '_rollout_period()',
     '_rotate_candidates(queue,integer,boolean,boolean)',
-    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time '
-    'zone)',
+    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)',
     '_round_robin_candidates(queue,integer,boolean)',
     '_routes(text)',
     '_routines()',
@@ -4836,7 +4735,6 @@ begin
     '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
     '_select_queues_to_sweep(integer)',
     '_serves_queue(text[],text)',
-    '_set_advice_state(jsonb)',
     '_set_budget(jsonb)',
     '_set_deferred_link_flags(bigint[])',
     '_set_deferred_maintenance(boolean)',
@@ -4854,10 +4752,8 @@ begin
     '_set_tree_node(text)',
     '_setting_hint(text)',
     '_setting_name(text)',
-    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval'
-    ',interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
-    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],'
-    'interval[])',
+    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
+    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])',
     '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
     '_settled(bigint,timestamp with time zone)',
     '_sharing_declaration()',
@@ -4870,7 +4766,6 @@ begin
     '_slot_holders(bigint,text,timestamp with time zone)',
     '_slot_item(bigint,text)',
     '_slot_key(bigint,timestamp with time zone)',
-    '_slowly_failing_jobs(timestamp with time zone)',
     '_snapshot_findings()',
     '_sort_batch(bigint[])',
     '_spend_budget(text,bigint,bigint)',
@@ -4937,7 +4832,6 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
-    '_sweep_stopped_attempts(integer)',
     '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
@@ -5027,9 +4921,7 @@ begin
     'ack(bigint,bigint,jsonb)',
     'ack_and_keep(bigint,bigint,interval,jsonb)',
     'ack_many(bigint[],bigint[],jsonb[])',
-    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
-    'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
-    ',jsonb)',
+    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)',
     'announce_stop(bigint[],bigint[])',
     'begin_step(bigint,bigint)',
     'blocked_groups()',
@@ -5049,9 +4941,7 @@ begin
     'count_retrying_by_error(jsonb,integer)',
     'count_substates(text,integer)',
     'crashing_jobs()',
-    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interv'
-    'al,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb'
-    ')',
+    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)',
     'dead_letter(bigint,bigint,text)',
     'dead_letter_job(bigint,text)',
     'dead_letter_many(bigint[],bigint[],text[])',
@@ -5061,12 +4951,8 @@ begin
     'discard_done(bigint)',
     'doctor()',
     'drop_queue(text,boolean)',
-    'enqueue(text,jsonb,integer,interval,timestamp with time '
-    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
-    'text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
-    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
-    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    'enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
+    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
     'enqueue_outbox(text,text,jsonb,jsonb,jsonb)',
     'enqueue_tree(jsonb,integer,integer)',
     'estimate_jobs(boolean)',
@@ -5109,8 +4995,7 @@ begin
     'poll_queues_expecting_commits(text[])',
     'pop(text,integer)',
     'promote(bigint)',
-    'publish(text,jsonb,integer,interval,timestamp with time '
-    'zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
+    'publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
     'purge_queue(text)',
     'queue_metrics()',
     'queue_series(text,interval,interval)',
@@ -5123,8 +5008,7 @@ begin
     'release_many(bigint[],bigint[],interval[])',
     'reopen_step(bigint,text)',
     'repair()',
-    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,'
-    'interval,jsonb)',
+    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)',
     'reprioritize(bigint,integer)',
     'require_lease(bigint,bigint)',
     'rerun_for_children(bigint,bigint,bigint,bigint[])',
@@ -5144,15 +5028,13 @@ begin
     'run_schedule(text)',
     'save_retry_state(bigint,bigint,integer,jsonb,text)',
     'save_step(bigint,bigint,text,jsonb)',
-    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
-    'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
+    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
     'schema_version()',
     'set_group_limits(text,text,integer,integer,interval)',
     'set_remote_subscriptions(integer,text[])',
     'set_shard(integer)',
     'set_storage(text)',
-    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],bo'
-    'olean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
+    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
     'shard_number()',
     'signal(bigint,text,jsonb)',
     'signal_by_external_id(text,text,text,jsonb)',
@@ -5167,7 +5049,6 @@ begin
     'unlimited()',
     'unschedule(text)',
     'unsubscribe(text,text)',
-    'wait_advice()',
     'wait_begin(text)',
     'wait_end(text)',
     'wait_for(bigint,bigint,text,interval,text)',
@@ -5254,7 +5135,6 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
-    'stopped_attempt',
     'stopping_lease',
     'subscription',
     'subscriptions',
@@ -5268,6 +5148,107 @@ begin
     'timeline',
     'worker_report',
     'workers']);
+end
+$$;
+
+comment on function _early_objects is 'Private: returns the part of _own_objects that the releases up to 0008 install.';
+
+-- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
+create or replace function _is_own_function(signature text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _own_objects() o
+    where o.kind = 'function' and o.name = replace(signature, '"', ''));
+end
+$$;
+
+comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
+
+-- _option_keys: returns one row for each key that the `options` of a job, batch or queue may have.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `make sql` copies the rows to the Python package.
+--         type is the SQL type that the JSON value represents.
+--         release is the first release that has the key.
+--         in_follow_up says whether the job that on_failure enqueues may have the option.
+create or replace function _option_keys()
+returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '0002', '{jobs}', false),
+      ('child_results', 'jsonb', '0002', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
+      ('dedup_offset', 'interval', '0002', '{jobs}', false),
+      ('external_id', 'text', '0002', '{jobs}', false),
+      ('group_order', 'text', '0002', '{queues}', false),
+      ('group_rate_interval', 'interval', '0003', '{queues}', false),
+      ('group_rate_limit', 'integer', '0003', '{queues}', false),
+      ('items', 'jsonb', '0002', '{batches}', false),
+      ('keep_dead', 'interval', '0003', '{jobs}', true),
+      ('keep_done', 'interval', '0002', '{jobs}', true),
+      ('last_error', 'text', '0002', '{jobs}', false),
+      ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
+      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '0005', '{jobs}', false),
+      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
+      ('suspended', 'boolean', '0002', '{jobs}', false)
+  ) v (name, type, release, applies_to, in_follow_up)
+$$;
+
+comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
+-- _own_objects: returns the signature of each function, and the name of each table, view, sequence
+-- and type, that this release or an earlier one installs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
+--         prints it, without quotes. A migration can leave objects of earlier releases in place.
+--         The names of the releases up to 0008 are in _early_objects.sql.
+create or replace function _own_objects()
+returns table (kind text, name text)
+language plpgsql
+immutable
+rows 1000
+set search_path from current
+as $$
+begin
+  return query select o.kind, o.name from _early_objects() o;
+  return query select 'function', unnest(array[
+    '_advice_state()',
+    '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
+    '_early_objects()',
+    '_ended_transactions()',
+    '_last_failed_run(job,timestamp with time zone)',
+    '_latest_failures(bigint,integer)',
+    '_mean_failed_seconds(task_minute)',
+    '_missing_schedules(timestamp with time zone)',
+    '_notify_findings()',
+    '_notify_waiters()',
+    '_polling_lock_key(timestamp with time zone)',
+    '_polling_period_end(timestamp with time zone)',
+    '_set_advice_state(jsonb)',
+    '_slowly_failing_jobs(timestamp with time zone)',
+    '_sweep_stopped_attempts(integer)',
+    'wait_advice()']);
+  return query select 'relation', unnest(array[
+    'stopped_attempt']);
 end
 $$;
 

@@ -9,6 +9,7 @@ import build_sql_objects
 from pgq_sql._schema import _install, _releases, _shared_schema
 from support.fixtures import CHOICE
 from support.install.install_methods import NEWEST, pgq, psql, run
+from support.install.releases import installation
 from support.install.restore import login, programs
 from support.install.shared_schema import add_application, application
 from support.install.upgrade import OLDER, column, value
@@ -25,6 +26,21 @@ RELATIONS = """
     select relname::text from pg_class
     where relnamespace = 'pgq_sql'::regnamespace and relkind not in ('i', 'I')
       and relname !~ '^done_job_(ring_..|long)$'"""
+PRINT_COMPARED_FUNCTIONS = """
+import sys, types
+import psycopg, sqlalchemy
+from pgq_sql.alembic import configure
+
+options, connect = {}, lambda: psycopg.connect(sys.argv[1])
+with sqlalchemy.create_engine("postgresql+psycopg://", creator=connect).connect() as connection:
+    configure(types.SimpleNamespace(configure=options.update), connection)
+    for (name,) in connection.exec_driver_sql(
+        "select 'pgq_sql.' || proname || '(' || pg_get_function_arguments(oid) || ')' "
+        "from pg_proc where pronamespace = 'pgq_sql'::regnamespace"
+    ):
+        if options["include_object"](None, name, "function", True, None):
+            print(name)
+"""
 
 
 @pytest.fixture
@@ -56,7 +72,15 @@ def findings(conn):
 class TestList:
     @pytest.mark.quick
     def test_is_fresh(self):
-        assert build_sql_objects.TARGET.read_text() == build_sql_objects.build(), "run make sql"
+        for path, text in build_sql_objects.build().items():
+            assert path.read_text() == text, "run make sql"
+
+    @pytest.mark.parametrize("package", ["0.8", pytest.param("0.9", marks=pytest.mark.slow)])
+    def test_an_earlier_package_hides_later_functions_from_alembic(self, package, database, conn):
+        """These packages read the names that they do not know from the source of _own_objects."""
+        conn.execute("create function pgq_sql.mine() returns integer return 1")
+        done = run(installation(package).python, "-c", PRINT_COMPARED_FUNCTIONS, database)
+        assert done.out.splitlines() == ["pgq_sql.mine()"]
 
     def test_has_the_objects_of_each_release(self, empty_database, empty):
         empty.execute("set search_path = pgq_sql")

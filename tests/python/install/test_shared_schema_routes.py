@@ -18,6 +18,14 @@ pytestmark = pytest.mark.one_version
 
 NOT_EMPTY = "schema pgq_sql is not empty"
 DELETES = "the removal of the queue from schema pgq_sql deletes 3 jobs: 1 live, 1 dead and 1 done"
+ALLOWED = """
+    select proname from pg_proc
+    where pronamespace = 'pgq_sql'::regnamespace
+      and has_function_privilege('pg_monitor', oid, 'execute')
+    union all
+    select relname from pg_class
+    where relnamespace = 'pgq_sql'::regnamespace
+      and has_table_privilege('pg_monitor', oid, 'select')"""
 
 
 @pytest.fixture
@@ -98,6 +106,23 @@ def test_upgrade(route, release, old_database, tmp_path):
         UPGRADES[route](old_database, release, NEWEST, tmp_path)
         assert application(conn) == before
         assert_healthy(conn)
+
+
+@pytest.mark.parametrize("release", previous_in_ci())
+def test_an_upgraded_role_has_the_privileges_of_a_new_one(release, old_database, database):
+    grant = "select pgq_sql.grant_access('pg_monitor', 'worker')"
+    with (
+        psycopg.connect(old_database, autocommit=True) as upgraded,
+        psycopg.connect(database, autocommit=True) as new,
+    ):
+        for conn in upgraded, new:
+            conn.execute(grant)
+            add_application(conn, "pg_monitor")
+        _install.migrate(old_database)
+        allowed = set(column(upgraded, ALLOWED))
+        assert allowed == set(column(new, ALLOWED))
+        assert {"claim", "wait_advice", "app_secret", "app_orders"} <= allowed
+        assert not {"purge_queue", "_early_objects", "job"} & allowed
 
 
 def test_upgrade_with_the_file_of_changes(empty_database, conn, role):

@@ -162,7 +162,9 @@ def assert_no_problems(paths, find):
 
 
 def test_layout():
-    assert_no_problems([*FUNCTIONS, *TABLES, *TYPES, *VIEWS], lambda text, _: layout_problems(text))
+    # These generated lists have each signature on one line, however long it is.
+    functions = [path for path in FUNCTIONS if path.stem not in ("_early_objects", "_own_objects")]
+    assert_no_problems([*functions, *TABLES, *TYPES, *VIEWS], lambda text, _: layout_problems(text))
 
 
 def test_functions():
