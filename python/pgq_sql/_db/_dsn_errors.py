@@ -42,6 +42,10 @@ _MISTAKES = {
     rf"{_SCHEME}.* ": f"the URL contains a space. {_ENCODE}",
     # Everything before an @ can belong to the password, so no option is named in that case.
     rf"{_BEFORE_HOST}.*@": f"the URL has an @ after the start of the host. {_ENCODE}",
+    # The ? that libpq takes for the start of the options can belong to such a password.
+    rf"{_SCHEME}((?=[^/]*@)[^@/]*|[^?]*)(?i:password|pwd)=": (
+        f"the URL has a password option before /DATABASE?. Move it to the end. {_ENCODE}"
+    ),
 }
 """The message for a rejected string is that of the first pattern that matches its start."""
 
@@ -150,8 +154,8 @@ def _syntax_mistake(text: str) -> str:
 def _unknown_option(settings: str) -> str | None:
     """Return the first name that libpq does not know, unless it can be the rest of a password."""
     known = [option.keyword.decode() for option in psycopg.pq.Conninfo.parse(b"")]
-    # The loop ends at a value with a quote, = or :, which may contain other settings or a URL.
-    while setting := re.match(r"[\s&]*([\w-]+)\s*=([^\s&'=:]*)", settings):
+    # The loop ends at a value with = or :, which may contain other settings or a URL.
+    while setting := re.match(r"[\s&]*([\w-]+)\s*=\s*('[^'\\=:]*'|[^\s&'=:]*)", settings):
         name, value = setting.groups()
         if name not in known and (name, value) != ("ssl", "true"):  # libpq accepts that in a URL
             return name
