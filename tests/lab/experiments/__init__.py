@@ -37,6 +37,7 @@ NAMES = (
     "versions",
     "privileges",
     "alerts",
+    "healthy",
     "incidents",
     "cron",
     "schedules",
