@@ -29,6 +29,11 @@ _MAX_THREADS = 8
 """The number of requests that can wait for the database. An enclosing application shares
 Starlette's 40 threads, so further requests wait without one."""
 
+_NAVIGATION = frozenset(
+    {"name", "queue", "group_key", "task", "state", "period", "after", "before", "outcome"}
+)
+"""The URL parameters that select a page, and contain nothing from a payload or an error."""
+
 _HOST_KEYS = ("path_params", "router", "starlette.exception_handlers")
 """Scope entries of an enclosing application that must not apply to the dashboard's routes."""
 
@@ -119,9 +124,8 @@ class Dashboard:
     async def _prepare(self, request: Request) -> None:
         """Fill `request.state` for the routes, or raise an error if the request is not allowed."""
         state = request.state
-        # A form's values must not appear in the text of a statement, which the server can log.
         state.client = (
-            self._client if _is_change(request.scope) else _database.sending_literals(self._client)
+            _database.sending_literals(self._client) if _may_be_logged(request) else self._client
         )
         state.hide_payloads = self._hide_payloads
         state.csrf_token = _security.csrf_token(request)
@@ -140,6 +144,14 @@ class Dashboard:
         )
         state.missing_shards = await run_in_threadpool(missing_shards, reader)
         state.allowed = {action.name for action in ACTIONS if not action.obstacle(state.access)}
+
+
+def _may_be_logged(request: Request) -> bool:
+    """Return whether the request's values may be in a statement's text, which the server can log.
+
+    Those of a form or a search may not, because they are often personal data.
+    """
+    return not _is_change(request.scope) and _NAVIGATION.issuperset(request.query_params)
 
 
 def _is_change(scope: Scope) -> bool:

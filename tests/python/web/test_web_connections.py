@@ -13,7 +13,7 @@ from starlette.testclient import TestClient
 
 from pgq_sql import Client
 from pgq_sql._schema._install import migrate
-from pgq_sql.web import create_app
+from pgq_sql.web import Dashboard, create_app
 from pgq_sql.web._routes import ROUTES
 from support.fixtures import dbname_of
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
@@ -132,6 +132,22 @@ def test_a_forms_values_are_not_in_the_text_of_a_statement(proxy, client):
         form = {"csrf_token": web.cookies["pgq_csrf"], "value": '"confidential"'}
         assert web.post(f"/jobs/{job_id}/signal?name=paid", data=form).status_code == 200
     assert (proxy.count(".signal("), proxy.count("confidential")) == (1, 0)
+
+
+@pytest.mark.parametrize("search", ["to:confidential", "error:confidential"])
+def test_a_searchs_values_are_not_in_the_text_of_a_statement(proxy, client, search):
+    client.enqueue("q", {"to": "confidential"})
+    [job] = client.claim("q", "w")
+    client.retry(job.job_id, job.token, error="confidential")
+    with opened(proxy.dsn) as web:
+        assert f'id="job-{job.job_id}"' in web.get("/jobs", params={"q": search}).text
+    assert proxy.count("confidential") == 0
+
+
+def test_a_dashboard_can_use_the_applications_client(client):
+    job_id = client.enqueue("q").job_id
+    web = TestClient(Dashboard(client, lambda _: True, read_only=False, hide_payloads=False))
+    assert f'id="job-{job_id}"' in web.get("/jobs").text
 
 
 @pytest.fixture
