@@ -42,7 +42,12 @@ def record():
 
 
 @pytest.fixture
-def contended(client, conn, monkeypatch, record):
+def queues():
+    return ["q*"]
+
+
+@pytest.fixture
+def contended(client, conn, monkeypatch, record, queues):
     """A running worker that has given up the idle locks of a paused queue and of a delayed one."""
     set_timings(monkeypatch, first_poll_pause=NEVER, first_listening_pause=NEVER)
     monkeypatch.setattr(_contention, "RECENT", NEVER)
@@ -52,7 +57,7 @@ def contended(client, conn, monkeypatch, record):
     for name in ALL:
         client.create_queue(name)
     client.pause_queue("q2")
-    worker = Worker(client, {"q*": record}, poll_interval=timedelta(seconds=NEVER))
+    worker = Worker(client, dict.fromkeys(queues, record), poll_interval=timedelta(seconds=NEVER))
     with running(worker):
         wait_until_watched(conn, ALL)
         client.cancel(client.enqueue("q", delay=timedelta(seconds=59)).job_id)
@@ -96,6 +101,17 @@ def test_a_patterns_queue_that_is_created_again_is_still_polled(client, contende
         client.enqueue("q")
         record.wait(count)
     assert dispatcher._pollers["q"].policy.advised_pause == 0.01
+
+
+@pytest.mark.parametrize("queues", [ALL])
+@pytest.mark.usefixtures("contended")
+def test_a_named_queue_that_is_created_again_is_still_polled(client, record, caplog):
+    client.drop_queue("q", force=True)
+    wait_until(lambda: "queue q: cannot claim" in caplog.text, WAIT_TIMEOUT)
+    client.create_queue("q")
+    client.enqueue("q", "new")
+    record.wait(1)
+    assert record.payloads == ["new"]
 
 
 @pytest.mark.parametrize("encoding", ["LATIN1", "SQL_ASCII"])

@@ -392,10 +392,14 @@ class _Listening:
     def _follow_queue_change(self, dropped_channel: str) -> None:
         if dropped_channel in self._queues:
             self._listener.renew(self._queues[dropped_channel])
-        elif not dropped_channel and self._missing:
+        elif not dropped_channel:
             # The notification of a new queue has no name, because any role can listen to it.
-            self._missing.clear()
-            self._listener._interrupt()
+            if self._missing:
+                self._missing.clear()
+                self._listener._interrupt()
+            if self._polled:
+                # These need no idle lock, so only the dispatcher knows whether one was missing.
+                self._listener._events.wake(self._polled, NOTIFIED)
 
     def _read_notifications(self) -> None:
         pgconn = self._conn.pgconn
