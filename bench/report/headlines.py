@@ -39,7 +39,7 @@ def _who_is_ahead(rows: list[Comparison]) -> str:
         for line in CONTESTS
         if (libraries := [row.peer for row in line.select(lost)])
     ]
-    return f"Others lead on a local server: {'; '.join(clauses)}." if clauses else ""
+    return f"Others lead on a local server, for example: {'; '.join(clauses)}." if clauses else ""
 
 
 def _listed(items: list[str]) -> str:

@@ -50,7 +50,7 @@ def _command(label: str, figure: str) -> Line:
 
 
 COMMAND_PEERS = [peer.name for peer in commands.PEERS]
-HEADLINES = ("distance-backlog", "distance-backlog-80ms", "distance-mixed")
+HEADLINES = ("distance-backlog", "distance-transaction", "distance-backlog-80ms", "distance-mixed")
 """The scenarios in the README's table."""
 
 CONTESTS = [
