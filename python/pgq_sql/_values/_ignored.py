@@ -111,7 +111,12 @@ class _Builder:
         if isinstance(fields, list):
             fields = {one["name"]: one for one in fields}
         read = [key for name, one in fields.items() for key in set(_input_keys(name, one))]
-        known = {_unset.KEY, *read, *fields, *schema.get("fields", ())}
+        names = {*fields, *schema.get("fields", ())}
+        known = {_unset.KEY, *read, *names.difference(fields)}
+        config = schema.get("config", {})
+        # Otherwise a field that has gained an alias ignores the value stored under its name.
+        if config.get("validate_by_name") or config.get("populate_by_name"):
+            known.update(fields)
         known.update(one.get("serialization_alias", name) for name, one in fields.items())
         for one in body.get("computed_fields", ()):
             known.update((one["property_name"], one.get("alias")))
@@ -124,8 +129,8 @@ class _Builder:
                     nested[key] = find
                 elif expected := _literal_values(one["schema"]):
                     tags[key] = expected
-        extra = body.get("extra_behavior") or schema.get("config", {}).get("extra_fields_behavior")
-        return _object(None if extra == "allow" else known, nested, tags)
+        extra = body.get("extra_behavior") or config.get("extra_fields_behavior")
+        return _object(None if extra == "allow" else known, names, nested, tags)
 
 
 def _input_keys(name: str, field: Schema) -> Iterator[str]:
@@ -145,9 +150,15 @@ def _literal_values(schema: Schema) -> list[object]:
 
 
 def _object(
-    known: set[str] | None, nested: Mapping[str, Finder], tags: Mapping[str, list[object]]
+    known: set[str] | None,
+    names: set[str],
+    nested: Mapping[str, Finder],
+    tags: Mapping[str, list[object]],
 ) -> Finder:
-    """Return the finder for a class that reads the `known` keys, or for None all keys."""
+    """Return the finder for a class that reads the `known` keys, or for None all keys.
+
+    `names` are the Python names of its fields.
+    """
 
     def find(data: object) -> Paths | None:
         if not isinstance(data, dict):
@@ -157,7 +168,7 @@ def _object(
                 return None
         found: Paths = {}
         if known is not None and not known.issuperset(data):
-            unknown, unset = data.keys() - known, _unset.listed_names(data) - known
+            unknown, unset = data.keys() - known, _unset.listed_names(data) - names - known
             # The keys are aliases but the list has names, so their numbers are compared too.
             found = {f".{key}": key not in unset and len(unknown) > len(unset) for key in unknown}
         for key, find_nested in nested.items():

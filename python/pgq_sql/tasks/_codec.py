@@ -135,7 +135,7 @@ class Codec:
     def first_ignored_fields(self, payload: Mapping[str, object]) -> list[str]:
         """Return the fields that `decode` has ignored, for the first payload that has any.
 
-        If none of them was set, also return those of the first payload that loses a set field.
+        If none of them was set, also return the set fields of the first payload that loses any.
         """
         if self._reported_set.locked():
             return []
@@ -145,6 +145,8 @@ class Codec:
             if (key != ARGS or one) and (paths := self._field(key).ignored_fields(one)):
                 # The keys of `**kwargs` may be values, so they get the parameter's name.
                 add_paths(found, self._parameter(key).name, paths)
+        if self._reported_unset.locked():
+            found = {path: is_set for path, is_set in found.items() if is_set}
         reported = self._reported_set if any(found.values()) else self._reported_unset
         return sorted(found) if found and reported.acquire(blocking=False) else []
 

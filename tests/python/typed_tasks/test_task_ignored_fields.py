@@ -135,6 +135,7 @@ IGNORED = [
         {"kind": "card", "Refund": NEW},
         "value.Refund.amount",
     ),
+    (Card, {"refund": {"order": 1}}, "value.refund"),
     (Open, {"model": NEW, "secret": 1}, "value.model.amount"),
     (Refund, {"order": 1, "two\nlines": 1}, "value.two\nlines"),
 ]
@@ -198,6 +199,19 @@ def test_an_unset_field_does_not_suppress_the_warning_of_a_set_one(client, caplo
         new.enqueue(cards)
         assert drain(client, old, reraise=True).acked == 1
         assert reported(caplog.text) == [("pay", f"'value.*.{key}'")] * warnings
+
+
+def test_the_second_warning_names_only_the_set_fields(client, caplog):
+    class Newer(Refund, frozen=True):
+        cc: str = ""
+        bcc: str = ""
+
+    old = Tasks(client)
+    echo(old, Refund, "pay")
+    for refund in Newer(order=1), Newer(order=1, cc="secret"):
+        echo(Tasks(client), Newer, "pay").enqueue(refund)
+        drain(client, old, reraise=True)
+    assert reported(caplog.text) == [("pay", "'value.bcc', 'value.cc'"), ("pay", "'value.cc'")]
 
 
 def test_a_key_that_the_type_reads_or_writes_causes_no_warning(client, caplog):
