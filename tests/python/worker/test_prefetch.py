@@ -7,7 +7,6 @@ import pytest
 
 from pgq_sql import Worker
 from pgq_sql.worker._core import _prefetch
-from pgq_sql.worker._core._network_delay import NetworkDelay
 from pgq_sql.worker._core._prefetch import Prefetch
 from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
@@ -140,24 +139,3 @@ def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jo
         claimed = worker.report.claimed
         work.go.set()
     assert claimed == 5
-
-
-@pytest.mark.parametrize(
-    ("round_trips", "milliseconds"),
-    [([], 50), ([0.001, 0.3, 0.3], 52), ([0.2, 0.08, 0.09], 210), ([0.4], 250)],
-    ids=["unknown", "overloaded", "distant", "limit"],
-)
-def test_the_work_in_advance_includes_the_networks_delay(round_trips, milliseconds):
-    delay, prefetch = NetworkDelay(), Prefetch(500)
-    for seconds in round_trips:
-        delay.add_round_trip(seconds)
-    prefetch._rate, prefetch.network_delay = 1000, delay.seconds
-    assert prefetch.wanted(0) == milliseconds
-
-
-def test_a_worker_measures_the_networks_delay(client):
-    worker = Worker(client, {"q": (record := Record())})
-    with running(worker):
-        client.enqueue("q")
-        record.wait(1)
-        assert worker._dispatcher._calls.prefetch.network_delay > 0

@@ -19,7 +19,6 @@ from .._runtime._log import log
 from .._runtime._outage import Outage
 from .._runtime._timings import Timings
 from ._features import Features
-from ._network_delay import NetworkDelay
 from ._session import OwnSession, Session
 
 T = TypeVar("T")
@@ -40,7 +39,6 @@ class DatabaseAccess:
         self.outage = Outage(log, self.watchdog, timings)
         self._long_timeout = CallTimeout(self.watchdog, timings.long_call_timeout)
         self.features = Features(client.schema)
-        self.network_delay = NetworkDelay()
 
     @contextmanager
     def session(self, timeout: float = math.inf) -> Iterator[Session]:
@@ -50,13 +48,13 @@ class DatabaseAccess:
             self.database.borrow() as conn,
             self.call_timeout.guard(conn, timeout) as call,
         ):
-            yield OwnSession(self.database, conn, call, self.network_delay)
+            yield OwnSession(self.database, conn, call)
 
     @contextmanager
     def long_session(self) -> Iterator[Session]:
         """Open a further connection, for calls that may take minutes."""
         with translated(), self.database.connect() as conn, self._long_timeout.guard(conn) as call:
-            yield OwnSession(self.database, conn, call, self.network_delay)
+            yield OwnSession(self.database, conn, call)
 
     @contextmanager
     def connection(self) -> Iterator[Connection]:

@@ -10,7 +10,6 @@ from ...client._internal import read_committed
 from ...errors import InvalidState, QueueNotFound, translated
 from ._access import DatabaseAccess
 from ._features import Feature
-from ._network_delay import NetworkDelay
 from ._session import OwnSession
 
 # `poll_queues` omits the queues that do not exist, each of which would fail the statement.
@@ -62,8 +61,7 @@ class IdleLocks:
         query = _FOR_EACH_QUEUE.replace("{function}", function)
         try:
             with translated(), self._access.call_timeout.guard(self._conn) as call:
-                # The listener's route to the server can differ from that of the claims.
-                session = OwnSession(self._access.database, self._conn, call, NetworkDelay())
+                session = OwnSession(self._access.database, self._conn, call)
                 rows = session.select(query, queues="\n".join(queues))
         except (QueueNotFound, InvalidState) as error:
             raise UnknownLocks from error

@@ -12,9 +12,7 @@ from .._runners._call import HandlerCall
 from ._messages import PREFETCH_BYTES
 
 PREFETCH_SECONDS = 0.05
-"""Seconds of work to claim ahead of the handlers, beyond what the network's delay requires."""
-MAX_PREFETCH_SECONDS = 0.25
-"""The limit including that delay. The work must start well within `max_prefetch_wait`."""
+"""Seconds of work to claim ahead of the handlers."""
 SMOOTHING_SECONDS = 0.2
 """The time constant of the moving averages."""
 
@@ -27,8 +25,6 @@ class Prefetch:
         self._waiting: deque[tuple[float, HandlerCall]] = deque()
         self.finished = 0
         """The number of handler calls that have finished since `measure` was called."""
-        self.network_delay = 0.0
-        """The seconds of a round trip to the database."""
         self._rate = self._call_bytes = 0.0
         self._measured_at = self._paused_until = -math.inf
         # The number of calls that may wait. `take_all` sets it to 1, and each `take` adds 1. A
@@ -97,7 +93,5 @@ class Prefetch:
         ahead = 0.0
         if self._paused_until <= self._measured_at:
             by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
-            # A freed slot waits for the call that is under way, and then for its own claim.
-            seconds = min(PREFETCH_SECONDS + 2 * self.network_delay, MAX_PREFETCH_SECONDS)
-            ahead = min(self._limit, self._rate * seconds, by_size)
+            ahead = min(self._limit, self._rate * PREFETCH_SECONDS, by_size)
         return int(min(idle_slots + int(ahead), self.room))
