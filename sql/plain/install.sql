@@ -1,7 +1,7 @@
--- Installs release 0009 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0010 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0009 or a later release.
+-- setting. It does nothing if the schema is already at 0010 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -232,8 +232,8 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
-"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_advice_state()", "_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()",
+"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
@@ -321,8 +321,8 @@ set local pgq_install.added_functions = '{
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
 "_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
-"_earlier_version(text,text[],text[])", "_empty_legacy_tables()", "_end_of_waits(bigint,text[])",
-"_end_wait(bigint,text,text,text)",
+"_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
+"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -421,7 +421,7 @@ set local pgq_install.added_functions = '{
 "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
 "_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
-"_last_replacement(bigint,text)",
+"_last_replacement(bigint,text)", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
@@ -448,10 +448,10 @@ set local pgq_install.added_functions = '{
 "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
 "_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
 "_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
-"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
-"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
-"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_mean_failed_seconds(task_minute)", "_misfire_window(text,interval)",
+"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
+"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
+"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -459,9 +459,10 @@ set local pgq_install.added_functions = '{
 "_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
-"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
-"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean,boolean)",
-"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_now()",
+"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_findings()",
+"_notify_if_idle(bigint)", "_notify_job_queues(bigint[])",
+"_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
+"_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
@@ -474,6 +475,7 @@ set local pgq_install.added_functions = '{
 "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
+"_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
 "_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
@@ -545,8 +547,8 @@ set local pgq_install.added_functions = '{
 "_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
 "_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
 "_search_state_index(jsonb,integer)", "_seconds(double precision)",
-"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_budget(jsonb)",
-"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
+"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
 "_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
 "_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
 "_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
@@ -583,10 +585,10 @@ set local pgq_install.added_functions = '{
 "_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
 "_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
 "_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_stopping_leases(integer)", "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)",
-"_sync_access_grants()", "_take_death_counts(text)", "_take_dedup_key(queue,job_request)",
-"_take_free_key(bigint,text)", "_take_job_keys(queue,job_request)",
-"_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
+"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
+"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
+"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
@@ -672,7 +674,7 @@ set local pgq_install.added_functions = '{
 "stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
 "sweep_queue(text,integer)", "task_stats(text,interval,integer)", "test_routing(text)",
 "unblock_group(text,text)", "unlimited()", "unschedule(text)", "unsubscribe(text,text)",
-"wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
+"wait_advice()", "wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
 "wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)",
 "wait_for_children(bigint,bigint,text)"}';
 
@@ -804,13 +806,14 @@ set local pgq_install.added_relations = '{
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,c96db853a71cd5adca184de126e95610},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
-{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopping_lease,ee169b8c680dba4c1d827d20737e1229},
-{subscription,9411b4f80e9e9b0f21b73cbf0a03431c}, {subscriptions,32007e170ef4485f03b696978c67b755},
-{substate_count,f5db349a6f4809c41f5f86cb87f3a989}, {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8},
-{sweep_cursor,3da1950f233146707b9870a64d69db72}, {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
-{task_state,0dae5163d74efde9efd58460c38c06a4}, {throttle,737b22bab8e325248fc080a8f4f3d8f8},
-{throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {timeline,e6b80787f61b2cf9e08a09cc419b58c3},
-{worker_report,0b93226d33b25864ecd811ac0b724c2a}, {workers,a35d8565dafc7b5143475f087f92be6e}}';
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c57e60574d69ac417b82500a479e3cbb},
+{stopping_lease,ee169b8c680dba4c1d827d20737e1229}, {subscription,9411b4f80e9e9b0f21b73cbf0a03431c},
+{subscriptions,32007e170ef4485f03b696978c67b755}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
+{suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
+{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
+{throttle,737b22bab8e325248fc080a8f4f3d8f8}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{timeline,e6b80787f61b2cf9e08a09cc419b58c3}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
+{workers,a35d8565dafc7b5143475f087f92be6e}}';
 
 -- Rejects a migration that would replace or drop an object of an application, or overload one of
 -- its functions. The caller has set these arrays:
@@ -888,7 +891,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0009';
+set local pgq_install.target = '0010';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -1085,6 +1088,12 @@ create table stopping_lease (
   job_id bigint not null,
   token bigint not null,
   primary key (job_id, token)
+);
+
+create table stopped_attempt (
+  job_id bigint not null,
+  number bigint not null,
+  primary key (job_id, number)
 );
 
 create table run_limit (
@@ -9099,12 +9108,10 @@ begin
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
     format('no tick fires until %s', s.tick_at),
-    'Check the server''s clock, which was probably set back. Ticks that fired early can fire '
-      'again if you continue from the current time. To do so, as the owner of the schema, run: '
-      || format(
-        'update %I.schedules set %s = (true, null, null) where name = %L; ',
-        current_schema(), '(paused, last_run_at, last_skip_at)', s.name)
-      || format('select %I.resume_schedule(%L);', current_schema(), s.name)
+    format('Check the server''s clock, which was probably set back. Ticks that fired early can '
+      'fire again if you continue from the current time. To do so, as the owner of the schema, '
+      'run: update %1$I.schedules set paused = true, last_run_at = null, last_skip_at = null '
+      'where name = %2$L; select %1$I.resume_schedule(%2$L);', current_schema(), s.name)
   from schedule s
   -- CASE computes a tick only for schedules that may be ahead.
   where case
@@ -11884,7 +11891,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0009';
+  return '0010';
 end
 $$;
 
@@ -13466,7 +13473,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'retry_state']),
+          'stopping_lease', 'stopped_attempt', 'retry_state']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -15398,6 +15405,9 @@ begin
       'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
 end
 $$;
 
@@ -17686,6 +17696,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
     ('stopping_lease_pkey', 'stopping_lease', 'primary',
       '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
@@ -18824,6 +18836,7 @@ as $$
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
       ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
@@ -21109,7 +21122,8 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_retry_states(n)]);
 end
 $$;
 
@@ -32062,1237 +32076,26 @@ rows 1000
 set search_path from current
 as $$
 begin
+  return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
-    '_absent(bigint)',
-    '_ack_in_slices(bigint[],bigint[],jsonb[])',
-    '_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])',
-    '_action_filter(text,jsonb)',
-    '_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)',
-    '_add_dependencies(bigint[],bigint[])',
-    '_add_done_day(timestamp with time zone)',
-    '_add_ended_children(bigint[],jsonb)',
-    '_add_error_details(bigint,jsonb)',
-    '_add_job(queue,job_request)',
-    '_add_lane(bigint,boolean,boolean)',
-    '_add_to_series(bigint,timestamp with time zone,jsonb)',
-    '_add_to_tasks(bigint,timestamp with time zone,jsonb)',
-    '_adopt(bigint[],bigint)',
-    '_advance_heads(bigint)',
-    '_advance_marks(bigint)',
-    '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
-    '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
-    '_advance_watermarks(bigint)',
-    '_ailing_schedules()',
-    '_align_window(bigint,interval,interval)',
-    '_all_lanes()',
-    '_announce(bigint)',
-    '_apply_grants()',
-    '_apply_group_limits(queue,group_state[],text[],timestamp with time zone)',
-    '_apply_import()',
-    '_apply_item(job_request,jsonb)',
-    '_apply_job_options(queue,jsonb)',
-    '_apply_job_replacement(bigint)',
-    '_apply_on_dead(bigint[])',
-    '_apply_policy(queue,text,interval,text,text)',
-    '_apply_queue_settings(queue,queue,text,text[])',
-    '_apply_replacement(bigint,text)',
-    '_apply_retry_for(queue,job_request)',
-    '_apply_schedule_edit(schedule,schedule)',
-    '_apply_storage(boolean)',
-    '_argument_forms(text)',
-    '_argument_path(text,text)',
-    '_array_bounds(anyarray)',
-    '_array_select(anyarray,bigint[])',
-    '_assign_external_id(bigint,text,bigint)',
-    '_assign_key(bigint,text,bigint,timestamp with time zone,interval)',
-    '_assign_keys(bigint,bigint[],text[],bigint[],bigint[])',
-    '_assign_request_key(bigint,job_request,bigint,timestamp with time zone)',
-    '_at_hand(tid[],integer,timestamp with time zone)',
-    '_attach_children(bigint[],bigint)',
-    '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
-    '_attempt_start(job)',
-    '_awaits_commit(queue)',
-    '_backlog(bigint,integer,timestamp with time zone)',
-    '_backlog_hint(bigint,text)',
-    '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
-    '_backoff(integer,text,double precision,interval,interval,numrange)',
-    '_batch_items(jsonb,integer,text[],interval[],timestamp with time '
-    'zone[],text,interval,interval,jsonb)',
-    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[],text[])',
-    '_begin_sweep(text,integer)',
-    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with '
-    'time zone)',
-    '_blocked_in_group(job)',
-    '_boolean_option(jsonb,text)',
-    '_broken_indexes()',
-    '_bucket_is_free(bigint,timestamp with time zone)',
-    '_bucket_lock_key(bigint,timestamp with time zone)',
-    '_budget()',
-    '_budget_is_per_queue(integer)',
-    '_budget_is_spent()',
-    '_budget_left(text)',
-    '_bury(bigint[],text,text[])',
-    '_bury_expired(integer,boolean)',
-    '_bury_orphans(bigint,integer)',
-    '_call_enqueue(text,job_request)',
-    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with '
-    'time zone)',
-    '_can_replay(jsonb)',
-    '_can_run(bigint)',
-    '_cancel_batch(jsonb,bigint[],boolean,boolean)',
-    '_cancel_dependent(job,bigint)',
-    '_cancel_family(bigint,boolean)',
-    '_cancel_locked(bigint[])',
-    '_cancel_subtree(bigint,boolean)',
-    '_cancelled_by(jsonb)',
-    '_cancelled_dependents(bigint[],integer)',
-    '_candidate_groups(bigint,timestamp with time zone)',
-    '_candidates_within_bytes(tid[])',
-    '_capabilities()',
-    '_capability_privileges()',
-    '_carry_crash_count(bigint,bigint)',
-    '_carry_on(job[])',
-    '_ceil_to_ms(double precision)',
-    '_change_dead_batch(text,jsonb,bigint[],boolean)',
-    '_change_live_batch(text,jsonb,bigint[],boolean)',
-    '_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)',
-    '_change_queues(boolean)',
-    '_channel(bigint)',
-    '_check_access(name,text)',
-    '_check_alignment(jsonb,text,interval)',
-    '_check_arrays(text[],text[])',
-    '_check_batch(jsonb[],text[])',
-    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time '
-    'zone[],text[])',
-    '_check_bound(integer)',
-    '_check_bulk_caller()',
-    '_check_caller(regproc)',
-    '_check_choice(text,text,text[])',
-    '_check_counts(jsonb)',
-    '_check_dead_letter(bigint,text,jsonb,jsonb)',
-    '_check_dead_selection(bigint[],text,integer)',
-    '_check_dedup(text,text,interval,interval,boolean,bigint)',
-    '_check_duration(text,interval,boolean)',
-    '_check_edited_job(schedule,schedule)',
-    '_check_filter(text,text)',
-    '_check_group(text,bigint)',
-    '_check_group_limit(text,integer,integer)',
-    '_check_import()',
-    '_check_items(bigint[],bigint[],text[])',
-    '_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)',
-    '_check_job_filter(jsonb)',
-    '_check_job_option(text,jsonb)',
-    '_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])',
-    '_check_key(text,text,interval,interval,boolean,bigint)',
-    '_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
-    '_check_lease(text,interval)',
-    '_check_letter(bigint,text,jsonb,jsonb)',
-    '_check_limits(text,integer,integer,interval,integer,text)',
-    '_check_links(bigint[],text)',
-    '_check_move(text[])',
-    '_check_node(jsonb,integer,integer)',
-    '_check_not_null(text,anyelement)',
-    '_check_options(jsonb)',
-    '_check_other_job_options(jsonb)',
-    '_check_pattern(text)',
-    '_check_queue_list(text[],integer[],boolean[])',
-    '_check_queue_name(text)',
-    '_check_queue_options(jsonb)',
-    '_check_record(text,jsonb,text[],text[])',
-    '_check_run_options(integer,interval,interval,text,double '
-    'precision,interval,interval,numrange)',
-    '_check_run_time(timestamp with time zone,interval)',
-    '_check_schedule(text,text,interval,text)',
-    '_check_schedule_runs(schedule,timestamp with time zone)',
-    '_check_settle_arrays(bigint[],bigint[],text[],text[])',
-    '_check_step_name(text,text)',
-    '_check_step_record(jsonb)',
-    '_check_task_counts(jsonb)',
-    '_check_times(text,interval,text)',
-    '_check_topic(text)',
-    '_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)',
-    '_checked_request(job_request)',
-    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time '
-    'zone)',
-    '_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)',
-    '_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)',
-    '_claim_budget_bytes()',
-    '_claim_budget_rows()',
-    '_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])',
-    '_claim_grouped(text,text,integer,interval,boolean,boolean,integer)',
-    '_claim_in_order(text,text,integer,interval,boolean,boolean,integer)',
-    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)',
-    '_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)',
-    '_claim_limited(text,text,integer,interval,boolean,boolean)',
-    '_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)',
-    '_claim_made_progress(bigint)',
-    '_claim_past_suspects(text,text,integer,integer,interval,boolean)',
-    '_claim_within_bytes(text,text,integer,interval,boolean,boolean)',
-    '_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)',
-    '_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])',
-    '_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])',
-    '_cleanup_item(bigint,bigint,text,text,boolean)',
-    '_clear_progress(bigint)',
-    '_clear_side_rows(bigint)',
-    '_clear_unfinished_maintenance(bigint)',
-    '_clock_change(text,timestamp with time zone,timestamp with time zone)',
-    '_column_write_privileges()',
-    '_commit_check_interval()',
-    '_complete_request(queue,job_request)',
+    '_advice_state()',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
-    '_copy_errors(bigint,bigint)',
-    '_count_by_error(jsonb,integer)',
-    '_count_deaths(text,bigint,timestamp with time zone)',
-    '_count_declined_lock()',
-    '_count_deferred_unparks(bigint,bigint)',
-    '_count_sweep_lock()',
-    '_count_within_bytes(bigint,integer,bigint)',
-    '_crash_count_applies(job,bigint,integer)',
-    '_crash_findings()',
-    '_crashes_until_isolated()',
-    '_cron_days(bigint[],date)',
-    '_cron_next_in_zone(bigint[],text,timestamp with time zone)',
-    '_cron_next_local(bigint[],timestamp without time zone)',
-    '_cron_value(text,text[])',
-    '_dead_family(bigint[],boolean)',
-    '_dead_ids(bigint[],text,integer)',
-    '_dead_letter_expired(bigint[])',
-    '_dead_letter_jobs(bigint[],text,text[])',
-    '_dead_member(bigint)',
-    '_dead_scan_start(bigint,timestamp with time zone)',
-    '_dead_tree_ids(bigint[],boolean)',
-    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with'
-    ' time zone)',
-    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time '
-    'zone)',
-    '_declaration_status(schedule_declaration)',
-    '_declare_schedule(schedule_declaration,jsonb)',
-    '_declined_locks()',
-    '_dedup_window(text,interval)',
-    '_defer_group_unparks(queue,bigint)',
-    '_defer_link_flag(bigint)',
-    '_defer_replacement(queue,job_request)',
-    '_defer_suspects(bigint[],text)',
-    '_deferred_link_flags()',
-    '_defers_maintenance()',
-    '_delete_dead_jobs(bigint[])',
-    '_delete_done_job(bigint)',
-    '_delete_for_replace(bigint)',
-    '_delete_history(regclass,date)',
-    '_delete_links(bigint[])',
-    '_delete_moved_queues(bigint[],bigint[],integer)',
-    '_delete_moved_schedules(text[])',
-    '_delete_queue_rows(bigint,integer)',
-    '_delete_side_rows(bigint[])',
-    '_delete_steps(bigint[],bigint)',
-    '_depend(bigint[],bigint[])',
-    '_descend(bigint[])',
-    '_dims(anyarray)',
-    '_done_day(timestamp with time zone)',
-    '_doublings(double precision)',
-    '_drop_legacy_tables()',
-    '_due_before_wait(bigint,timestamp with time zone)',
-    '_duration_option(jsonb,text,boolean)',
-    '_earlier_version(text,text[],text[])',
-    '_empty_legacy_tables()',
-    '_end_of_waits(bigint,text[])',
-    '_end_wait(bigint,text,text,text)',
-    '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
-    '_enqueue_each(queue,job_request[],text[])',
-    '_enqueue_follow_up(job,text,text)',
-    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
-    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
-    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time '
-    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
-    'text,interval,interval,bigint,bigint[],text,jsonb)',
-    '_enqueue_tick(schedule,timestamp with time zone)',
-    '_enter_timeline()',
-    '_entomb(bigint[],text,text[],bigint[])',
-    '_epoch_lock_key()',
-    '_error_group(text)',
-    '_error_message(text)',
-    '_error_pattern(text)',
-    '_evaluate_deps(bigint[])',
-    '_evaluate_group_heads(queue,text[])',
-    '_evaluate_lane_heads(bigint,integer)',
-    '_exact(interval)',
-    '_exact_or_forever(interval)',
-    '_excess_privileges()',
-    '_excess_slot_holders(bigint[],integer)',
-    '_exhaustion_errors(bigint[])',
-    '_expected_indexes()',
-    '_expire_in_batches(integer,integer)',
-    '_expire_in_queue(bigint,integer,boolean)',
-    '_expire_jobs(integer,boolean)',
-    '_expire_oldest_jobs(integer)',
-    '_expire_queue_jobs(bigint,integer)',
-    '_expired_at_export(timestamp with time zone,timestamp with time zone)',
-    '_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)',
-    '_expired_legacy_tables(date)',
-    '_expired_until(integer)',
-    '_expires_for(bigint,bigint)',
-    '_expiry_checked_at(bigint,timestamp with time zone)',
-    '_expiry_cursor(integer)',
-    '_expiry_days(regclass)',
-    '_expiry_error()',
-    '_expiry_errors(bigint[])',
-    '_expiry_overlap()',
-    '_explain_backlog(job,timestamp with time zone)',
-    '_explain_group(queue,job,timestamp with time zone)',
-    '_explain_limits(queue,timestamp with time zone)',
-    '_explain_links(bigint,bigint,text)',
-    '_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)',
-    '_export_records(bigint[])',
-    '_export_schedules(text[])',
-    '_exported_jobs(bigint[],timestamp with time zone)',
-    '_external_id_holder(bigint,text)',
-    '_failed_dependency(bigint,text)',
-    '_failed_runs(bigint,integer,text)',
-    '_failover_is_checked()',
-    '_failure_hook(bigint,integer)',
-    '_failure_of(bigint,bigint)',
-    '_failure_threshold()',
-    '_filter_direction(jsonb)',
-    '_filter_ids(jsonb)',
-    '_filter_run_time(jsonb)',
-    '_filter_sources(jsonb)',
-    '_find_queue(text)',
-    '_find_schedule(text)',
-    '_finish_jobs(job[],text,bigint[],jsonb[])',
-    '_finish_release()',
-    '_fire(schedule,timestamp with time zone,integer)',
-    '_fire_due_schedules(integer,bigint)',
-    '_fire_schedule(schedule,timestamp with time zone,integer)',
-    '_fire_schedules(integer,bigint)',
-    '_first_bit(bigint,integer)',
-    '_first_due_at(queue,timestamp with time zone)',
-    '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
-    '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
-    '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
-    '_first_lane(bigint)',
-    '_first_signal(bigint,text[])',
-    '_fits(jsonb,integer)',
-    '_fixed_interval(interval)',
-    '_fixed_interval_or_inf(interval)',
-    '_flag_linked(bigint[])',
-    '_flag_links_on_replica()',
-    '_flag_queue_side_rows(bigint)',
-    '_flag_side_rows(bigint[])',
-    '_flush_wal()',
-    '_follow_up_findings()',
-    '_follow_up_option_names()',
-    '_follow_up_request(jsonb)',
-    '_forget(bigint[])',
-    '_forget_lost_jobs()',
-    '_forget_old_declarations(timestamp with time zone)',
-    '_forward_external_ids(bigint,bigint)',
-    '_forward_side_rows(bigint,bigint,boolean)',
-    '_forward_steps(bigint,bigint,integer)',
-    '_free_keys(loose_end[],boolean)',
-    '_free_places(queue,text)',
-    '_free_slots(queue,text)',
-    '_function_findings()',
-    '_function_hashes()',
-    '_give_key(bigint,text,bigint,timestamp with time zone,interval)',
-    '_give_keys(bigint,bigint[],text[],bigint[],bigint[])',
-    '_give_up(bigint[])',
-    '_granted_privileges()',
-    '_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
-    '_group_can_start(queue,text,timestamp with time zone)',
-    '_group_findings()',
-    '_group_is_blocked(bigint,text)',
-    '_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
-    '_group_key(bigint,text)',
-    '_group_limits(queue,text,timestamp with time zone)',
-    '_group_limits_lock_key(bigint)',
-    '_group_limits_swept_until()',
-    '_group_lock_key(bigint,text)',
-    '_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
-    '_group_stall(queue,timestamp with time zone)',
-    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
-    'time zone)',
-    '_handle_failover()',
-    '_has_begun(bigint)',
-    '_has_done_day(timestamp with time zone)',
-    '_has_given_retry_limit(bigint)',
-    '_has_group_limits(bigint)',
-    '_has_initial_state(jsonb)',
-    '_has_jobs()',
-    '_has_late_jobs(bigint)',
-    '_has_other_privileges(oid)',
-    '_has_outlasted_children(bigint)',
-    '_has_parked_jobs(bigint,text)',
-    '_has_pending_link_flags()',
-    '_has_queued_jobs(bigint,text,timestamp with time zone)',
-    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)',
-    '_has_retry_formula(double precision)',
-    '_has_side_options(jsonb)',
-    '_has_side_rows(job)',
-    '_has_started(bigint)',
-    '_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)',
-    '_has_unmet_deps(bigint,text)',
-    '_head_is_behind()',
-    '_head_is_stalled(bigint,timestamp with time zone)',
-    '_held_up(job)',
-    '_history_findings()',
-    '_history_row(job,text,jsonb,timestamp with time zone)',
-    '_hold_back(bigint[])',
-    '_hold_group(queue,text,integer)',
-    '_holder_lookahead()',
-    '_id_as_number(jsonb)',
-    '_idle_key(bigint)',
-    '_idle_lock_key(bigint)',
-    '_ids_to_lock(bigint[],boolean)',
-    '_import_committed()',
-    '_import_expired_leases()',
-    '_import_external_ids()',
-    '_import_groups(bigint[])',
-    '_import_keys()',
-    '_import_lines_read()',
-    '_import_live_jobs(bigint[])',
-    '_import_lock_key(bigint)',
-    '_import_queues()',
-    '_import_schedules(jsonb)',
-    '_imported_id(bigint,text)',
-    '_imported_job(jsonb,bigint)',
-    '_in_id_order(bigint[])',
-    '_in_turn(bigint[],tid[],boolean)',
-    '_index_findings()',
-    '_index_repair(text,text,text,text)',
-    '_inherit_delay(job,interval,timestamp with time zone)',
-    '_input_index(bigint,bigint[],integer[])',
-    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[])',
-    '_insert_job(queue,job_request)',
-    '_insert_job_with_options(queue,job_request)',
-    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[],integer,interval,interval,text,double '
-    'precision,interval,interval,numrange)',
-    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],text[])',
-    '_insert_new_job(queue,job_request,bigint)',
-    '_insert_plain_batch(queue,jsonb[])',
-    '_insert_restored_job(done_job)',
-    '_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)',
-    '_installation_findings()',
-    '_interface()',
-    '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
-    '_is_ascending(bigint[])',
-    '_is_dead_letter(jsonb)',
-    '_is_declared_shared()',
-    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
-    'zone)',
-    '_is_due_soon(timestamp with time zone,timestamp with time zone)',
-    '_is_held_back(queue,text)',
-    '_is_in_sorted(bigint,bigint[])',
-    '_is_in_wait(bigint)',
-    '_is_letter_link(boolean,text)',
-    '_is_number_between(jsonb,numeric,numeric,boolean)',
-    '_is_outbox_job(integer,jsonb)',
-    '_is_own_function(text)',
-    '_is_parked(smallint)',
-    '_is_paused(bigint,boolean)',
-    '_is_plain_follow_up(jsonb)',
-    '_is_postponed(bigint,text,timestamp with time zone,bigint)',
-    '_is_queue_pattern(text)',
-    '_is_read_committed()',
-    '_is_same_application(schedule_declaration,text,text[])',
-    '_is_small_json(jsonb)',
-    '_is_stop_announced(bigint,bigint)',
-    '_is_subscriber()',
-    '_is_superseded(bigint)',
-    '_is_unlogged()',
-    '_is_valid_batch(bigint[],bigint[])',
-    '_is_valid_content(jsonb,jsonb,integer)',
-    '_is_valid_duration(interval)',
-    '_is_valid_external_id(jsonb)',
-    '_is_valid_headers(jsonb,integer)',
-    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with'
-    ' time zone)',
-    '_is_valid_key(text)',
-    '_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)',
-    '_is_valid_priority(integer)',
-    '_is_valid_retry_for(interval)',
-    '_is_valid_run_at(timestamp with time zone,timestamp with time zone)',
-    '_job_bytes(bigint)',
-    '_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)',
-    '_job_findings()',
-    '_job_of_dead(dead_job)',
-    '_job_of_done(done_job)',
-    '_job_of_letter(bigint)',
-    '_job_option_names()',
-    '_job_settings(queue,jsonb)',
-    '_job_state(bigint)',
-    '_job_timeout(job,bigint,interval)',
-    '_job_updates()',
-    '_jobs_checked_past_head()',
-    '_jobs_with_external_id(text)',
-    '_jobs_within_budget(text,bigint[])',
-    '_jobs_within_bytes(text,integer,bigint)',
-    '_json_bytes(jsonb)',
-    '_json_digest(jsonb)',
-    '_json_field(text,jsonb)',
-    '_judge(bigint[])',
-    '_judge_groups(queue,text[])',
-    '_keep(job[],text,bigint[],jsonb[])',
-    '_keep_house(bigint)',
-    '_keep_key_until(bigint,timestamp with time zone)',
-    '_keep_links_for_replay(bigint[],bigint[])',
-    '_keeps_position(job,job_request,timestamp with time zone)',
-    '_kept_by_replacement(job,queue,job_request,timestamp with time zone)',
-    '_kept_lane(bigint)',
-    '_key_cursor_id(bigint)',
-    '_key_holders(text,bigint[])',
-    '_key_row(bigint,text)',
-    '_lane_has_side_rows(lane)',
-    '_lane_id(bigint,integer)',
-    '_lane_key(bigint)',
-    '_lane_lock_key(bigint)',
-    '_lane_sample_size()',
-    '_lane_sweep_is_due(mark,timestamp with time zone)',
-    '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_early_objects()',
+    '_ended_transactions()',
     '_last_failed_run(job,timestamp with time zone)',
-    '_last_lane(bigint)',
-    '_last_replacement(bigint,text)',
-    '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
-    '_lease_end(job)',
-    '_let_go(bigint[])',
-    '_let_in(queue,text,boolean,boolean)',
-    '_letter_of(bigint)',
-    '_letter_options(jsonb)',
-    '_letter_payload(job,text,text,timestamp with time zone)',
-    '_letter_settings(jsonb,queue)',
-    '_like_pattern(text)',
-    '_limit_lock_key(bigint)',
-    '_limited_until(queue)',
-    '_limits_lock_key_0003(bigint)',
-    '_line_up(queue,integer)',
-    '_link(bigint[],bigint,bigint[],text,job)',
-    '_link_committed()',
-    '_link_dead_letter(bigint,bigint,text)',
-    '_link_key()',
-    '_link_lock_key()',
-    '_link_new_jobs(bigint[],bigint,bigint[],text,job)',
-    '_link_request(bigint[],job_request,job)',
-    '_linked_children(bigint,bigint,integer,integer)',
-    '_linked_parent(bigint)',
-    '_listing_hint(jsonb)',
-    '_live_dead_or_gone(bigint)',
-    '_live_state(job,timestamp with time zone)',
-    '_lock_batch(bigint[],bigint[])',
-    '_lock_dead_jobs(bigint[],text,integer)',
-    '_lock_dead_members(bigint[])',
-    '_lock_dead_trees(bigint[])',
-    '_lock_for_move(bigint[])',
-    '_lock_group_batch(queue,text,timestamp with time zone,integer)',
-    '_lock_in_order(bigint[],bigint[])',
-    '_lock_is_free(bigint)',
-    '_lock_is_shareable(bigint)',
-    '_lock_jobs(bigint[],boolean)',
-    '_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)',
-    '_lock_limit_usage(queue)',
-    '_lock_limits(text,boolean,boolean)',
-    '_lock_oldest_dead_jobs(text,integer,bigint[])',
-    '_lock_queue_table(boolean)',
-    '_locks_left()',
-    '_long_running_jobs(bigint,timestamp with time zone)',
-    '_longest_duration()',
-    '_longest_retry_delay(double precision)',
-    '_look_again(loose_end[])',
-    '_look_ahead(bigint,integer)',
-    '_loose_end(bigint,bigint,text,text,boolean)',
-    '_lost(bigint,text)',
-    '_lost_or_gone(bigint)',
-    '_lowest_sufficient(double precision,text,double precision,double precision,double '
-    'precision,double precision,double precision,double precision,double precision)',
-    '_maintain_for_claim(bigint)',
-    '_maintain_queue(bigint)',
-    '_maintenance_failed_at(bigint)',
-    '_maintenance_interval()',
-    '_maintenance_is_due(bigint,timestamp with time zone)',
-    '_maintenance_is_unfinished(bigint)',
-    '_make_days(bigint)',
-    '_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
-    '_mark_later(bigint)',
-    '_mark_linked(bigint[])',
-    '_matching_jobs(jsonb,bigint,integer)',
-    '_max_bytes()',
-    '_max_crashes_error(bigint)',
-    '_max_drained_lanes()',
-    '_max_expired_run()',
-    '_max_follow_up_bytes()',
-    '_max_groups_per_scan()',
-    '_max_integer()',
-    '_max_retry_delay(interval,interval,queue)',
-    '_max_tasks()',
-    '_max_tested_buckets()',
-    '_may_be_suspect(text)',
-    '_may_have_substate(job,timestamp with time zone)',
-    '_mend_links(integer)',
-    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
-    'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
-    'eger,text[])',
-    '_misfire_window(text,interval)',
-    '_missing_follow_up_queues(integer)',
+    '_latest_failures(bigint,integer)',
+    '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
-    '_move_group_cursor(bigint,bigint,text)',
-    '_move_to_dead(bigint[],text,text[],bigint[])',
-    '_must_wait(bigint,text)',
-    '_named_zone(text)',
-    '_need_read_committed(text)',
-    '_needs_evaluation(boolean,bigint)',
-    '_new_declaration(text,jsonb[],text[])',
-    '_new_run_time(timestamp with time zone,interval)',
-    '_next_claim(queue)',
-    '_next_due(queue)',
-    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time '
-    'zone,integer)',
-    '_next_job_id()',
-    '_next_maintenance_at(bigint)',
-    '_next_queues(bigint,bigint)',
-    '_next_run(bigint[],text,timestamp with time zone)',
-    '_next_tick(bigint[],interval,text,timestamp with time zone)',
-    '_next_time(bigint[],timestamp without time zone)',
-    '_next_token(bigint,bigint)',
-    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time '
-    'zone)',
-    '_no_idle_consumer(bigint)',
-    '_no_job()',
-    '_no_open_producer(bigint)',
-    '_nobody_waits(bigint)',
-    '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
-    '_nothing_to_sweep(bigint,timestamp with time zone)',
-    '_notify_if_idle(bigint)',
-    '_notify_job_queues(bigint[])',
-    '_notify_of_jobs(bigint,boolean,boolean)',
-    '_notify_queue_change(queue,boolean)',
-    '_notify_running(bigint[])',
-    '_now()',
-    '_obtain_external_id(bigint,text,bigint[])',
-    '_old_xid_age(timestamp with time zone)',
-    '_oldest_orphans(text,integer)',
-    '_open_claim_budget()',
-    '_open_waits(bigint)',
-    '_option_keys()',
-    '_order_candidates(bigint[],tid[],boolean)',
-    '_ours(xid)',
-    '_outbox_arguments(jsonb)',
-    '_outbox_attempts()',
-    '_outbox_request(jsonb,jsonb,jsonb)',
-    '_outdated_versions(bigint[])',
-    '_oversized_results(bigint[],jsonb[])',
-    '_own_keep_dead(bigint,integer)',
-    '_own_objects()',
-    '_own_run_at(job)',
-    '_page_of_jobs(jsonb,bigint,integer)',
-    '_park_dependents(bigint[])',
-    '_park_group_backlog(queue,integer)',
-    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time '
-    'zone)',
-    '_parse_cron(text)',
-    '_parse_cron_field(text,integer)',
-    '_pass_key(bigint,text,bigint)',
-    '_pause_end(bigint)',
-    '_payload_bytes(jsonb,jsonb)',
-    '_pending_cancellations(bigint)',
-    '_pending_link_flags()',
-    '_pending_wait(bigint,timestamp with time zone,timestamp with time zone)',
-    '_pick(anyarray,bigint[])',
-    '_pick_up(bigint,integer)',
-    '_plain_jobs_within_bytes(bigint,integer)',
-    '_policy(queue,text,interval,text,text)',
-    '_policy_frees_key_on_claim(text)',
-    '_policy_serializes(text)',
-    '_poll_queues(text[],boolean)',
-    '_postpone_suspects(bigint,integer,integer)',
-    '_prepare_claim(text,text,integer,interval,bigint)',
-    '_prepare_first_registration()',
-    '_prepare_request(queue,job_request)',
-    '_priority_of(bigint)',
-    '_privilege_findings()',
-    '_producer_clock(bigint)',
-    '_producer_horizon(bigint,timestamp with time zone)',
-    '_prune_schedule(text,timestamp with time zone)',
-    '_publish_each(queue[],job_request)',
-    '_purge_by_own_retention(bigint,integer)',
-    '_purge_by_queue_retention(bigint,timestamp with time zone,integer)',
-    '_purge_dead_jobs(queue,integer)',
-    '_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)',
-    '_queue_findings()',
-    '_queue_ids(text)',
-    '_queue_lanes(bigint,timestamp with time zone)',
-    '_queue_of(bigint)',
-    '_queue_of_job(bigint)',
-    '_queue_option_names()',
-    '_queue_run_limit(bigint)',
-    '_queue_tail(bigint,timestamp with time zone)',
-    '_queues_to_sweep()',
-    '_read_dead_letter(bigint)',
-    '_reader_findings()',
-    '_readmit(queue,jsonb,jsonb,text)',
-    '_ready_in_lane(queue,bigint,bigint,timestamp with time zone)',
-    '_ready_jobs(bigint,integer,timestamp with time zone)',
-    '_recent_outcomes(bigint,integer,timestamp with time zone)',
-    '_recheck_dead_jobs(bigint,timestamp with time zone,integer)',
-    '_recheck_groups(bigint,text[])',
-    '_reconfigure_batch(jsonb,bigint[],boolean)',
-    '_reconfigured_letter(jsonb)',
-    '_record_crashes(bigint[])',
-    '_record_deadline(bigint,bigint,interval,timestamp with time zone)',
-    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time '
-    'zone)',
-    '_record_errors(bigint[],text[])',
-    '_record_expiry_check(bigint,timestamp with time zone)',
-    '_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
-    '_record_failed_unpark(bigint,bigint)',
-    '_record_failover_check(bigint)',
-    '_record_fields(text)',
-    '_record_follow_up(bigint,bigint,text,bigint)',
-    '_record_group_limit_sweep(timestamp with time zone)',
-    '_record_link_outcome(bigint[],text,jsonb[],text[])',
-    '_record_maintenance_failure(bigint,timestamp with time zone)',
-    '_record_moved_jobs(bigint[],integer)',
-    '_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)',
-    '_record_progress(bigint)',
-    '_record_replacement(bigint,bigint,text)',
-    '_record_reported_failures(bigint[])',
-    '_record_side_row_sweep(timestamp with time zone)',
-    '_record_start(bigint,bigint,timestamp with time zone)',
-    '_record_stopped_attempts(bigint[])',
-    '_record_suspects(bigint[])',
-    '_record_sweep(boolean)',
-    '_record_unfinished_maintenance(bigint)',
-    '_record_unknown_task(bigint,bigint)',
-    '_recover_late_jobs(bigint,integer)',
-    '_redrive_jobs(bigint[],boolean)',
-    '_redrive_obstacle(bigint)',
-    '_redrive_with_dependents(text,jsonb,bigint[],boolean)',
-    '_reenter_job(job,text,timestamp with time zone,interval)',
-    '_register_job_lanes(bigint[])',
-    '_register_producer(bigint)',
-    '_registered_lanes()',
-    '_reinsert_parents(job[])',
-    '_reject_follow_up_queue(text)',
-    '_reject_remote_topic(text)',
-    '_rejoin_absent_parent(bigint[],bigint)',
-    '_release_keys(loose_end[],boolean)',
-    '_release_keys_and_slots(loose_end[],boolean)',
-    '_release_suspects(bigint[],text)',
-    '_release_to_wait(bigint,bigint,timestamp with time zone)',
-    '_released_failures(bigint)',
-    '_remove_drained_lanes(bigint,integer)',
-    '_remove_jobs(bigint,boolean)',
-    '_renew_budget(text)',
-    '_renewable_rows(integer)',
-    '_reopen(bigint[])',
-    '_repair()',
-    '_repair_job_links(bigint[],integer)',
-    '_repair_links(integer)',
-    '_replace_job(job,queue,job_request)',
-    '_replacement_committed()',
-    '_replacement_timing(job_request,interval)',
-    '_replaces(text)',
-    '_replayed_id(bigint)',
-    '_report(bigint[],text,jsonb[],text[])',
-    '_request_may_wait(job_request)',
-    '_requeue_parents(job[])',
-    '_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])',
-    '_require_group_key(text)',
-    '_require_live_jobs(bigint[])',
-    '_require_read_committed(text)',
-    '_required_privileges()',
-    '_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)',
-    '_reserve_external_id(bigint,text)',
-    '_reserve_key(bigint,text,boolean,boolean)',
-    '_reserve_keys(bigint,text[],boolean,boolean)',
-    '_reserve_outbox_keys(queue,jsonb[])',
-    '_reset_queue_settings(queue,text[])',
-    '_reset_side_rows(bigint[],boolean)',
-    '_reset_steps(job)',
-    '_resolve_dedup(queue,text,boolean,boolean)',
-    '_resolve_key(queue,text,boolean,boolean)',
-    '_resolve_request(queue,job_request)',
-    '_restore_lanes()',
-    '_restore_links(bigint[])',
-    '_restore_queue_lanes(bigint)',
-    '_retry_error(bigint,timestamp with time zone,text)',
-    '_retry_findings(bigint[])',
-    '_retry_for_option(jsonb)',
-    '_retry_formula(double precision,double precision)',
-    '_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)',
-    '_retry_unparks(bigint,integer)',
-    '_retry_window_findings()',
-    '_revive(bigint[])',
-    '_revoke_reads(regrole,text,text[])',
-    '_role_capabilities()',
-    '_rollout_period()',
-    '_rotate_candidates(queue,integer,boolean,boolean)',
-    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time '
-    'zone)',
-    '_round_robin_candidates(queue,integer,boolean)',
-    '_routes(text)',
-    '_routines()',
-    '_run_maintenance(bigint,boolean,boolean)',
-    '_run_maintenance_steps(bigint,boolean,boolean)',
-    '_run_of_group(queue,text,timestamp with time zone,integer)',
-    '_run_time(timestamp with time zone,interval,timestamp with time zone)',
-    '_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)',
-    '_sample_queues()',
-    '_scan_candidates(queue,integer,boolean,integer)',
-    '_scan_dead_letters(bigint,integer)',
-    '_scan_in_order(queue,integer,boolean,integer,boolean)',
-    '_scan_jobs(jsonb,bigint[],bigint,integer,text[])',
-    '_scan_lanes(queue,integer,boolean,integer,boolean)',
-    '_scan_round_robin(queue,integer,boolean,boolean)',
-    '_scan_substates(bigint[],integer,boolean)',
-    '_schedule_dead_purges(bigint[])',
-    '_schedule_edited()',
-    '_schedule_findings()',
-    '_schedule_from_json(jsonb)',
-    '_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)',
-    '_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])',
-    '_schema_comment()',
-    '_schema_functions()',
-    '_schema_relations()',
-    '_search_payload_index(text,jsonb,integer)',
-    '_search_state_index(jsonb,integer)',
-    '_seconds(double precision)',
-    '_seek_places(queue,bigint)',
-    '_seen_alive(bigint[])',
-    '_select_for_round(queue,integer,boolean,boolean,integer,boolean)',
-    '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
-    '_select_queues_to_sweep(integer)',
-    '_serves_queue(text[],text)',
-    '_set_budget(jsonb)',
-    '_set_deferred_link_flags(bigint[])',
-    '_set_deferred_maintenance(boolean)',
-    '_set_import_lines_read(bigint)',
-    '_set_initial_state(bigint[],jsonb)',
-    '_set_keep_done(bigint[],bigint[],interval[],text[])',
-    '_set_locks_left(integer)',
-    '_set_next_maintenance(bigint,double precision)',
-    '_set_queue_options(bigint,jsonb,text[])',
-    '_set_registered_lanes(text)',
-    '_set_run_time(job,timestamp with time zone)',
-    '_set_started(bigint,boolean)',
-    '_set_suspect_threshold(integer)',
-    '_set_sweep_position(bigint,boolean)',
-    '_set_tree_node(text)',
-    '_setting_hint(text)',
-    '_setting_name(text)',
-    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval'
-    ',interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
-    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],'
-    'interval[])',
-    '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
-    '_settled(bigint,timestamp with time zone)',
-    '_sharing_declaration()',
-    '_side_rows_are_swept(timestamp with time zone)',
-    '_side_rows_flag(jsonb)',
-    '_skip_stored_jobs()',
-    '_skipping_schedules(timestamp with time zone)',
-    '_slice_size()',
-    '_slot(timestamp with time zone)',
-    '_slot_holders(bigint,text,timestamp with time zone)',
-    '_slot_item(bigint,text)',
-    '_slot_key(bigint,timestamp with time zone)',
+    '_notify_findings()',
+    '_notify_waiters()',
+    '_polling_lock_key(timestamp with time zone)',
+    '_polling_period_end(timestamp with time zone)',
+    '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
-    '_snapshot_findings()',
-    '_sort_batch(bigint[])',
-    '_spend_budget(text,bigint,bigint)',
-    '_spend_bytes(jsonb,jsonb)',
-    '_spend_locks(integer)',
-    '_spread_clock(timestamp with time zone,integer)',
-    '_stall_findings()',
-    '_stands_still(bigint,timestamp with time zone)',
-    '_start_custom_lease(interval,bigint,bigint,timestamp with time zone)',
-    '_start_dead_retention(bigint[])',
-    '_start_deadline(bigint,bigint,interval,timestamp with time zone)',
-    '_start_epoch(bigint,bigint)',
-    '_start_follow_up(job,text,text,bigint)',
-    '_start_of_done(done_job)',
-    '_state(bigint)',
-    '_state_names()',
-    '_step_failure_value(step_failure)',
-    '_step_findings(bigint[])',
-    '_steps_digest(bigint)',
-    '_still_matching(jsonb,bigint[])',
-    '_storage_classes(boolean)',
-    '_storage_findings()',
-    '_store_failure_hook(bigint[],jsonb)',
-    '_store_job_options(bigint[],jsonb)',
-    '_store_keep_dead(bigint[],interval)',
-    '_store_run_limit(bigint[],interval)',
-    '_store_side_options(bigint[],jsonb)',
-    '_stored_by_task(bigint,text,integer)',
-    '_stored_job(bigint,timestamp with time zone)',
-    '_subscribers(text)',
-    '_substate(bigint,timestamp with time zone)',
-    '_substate_names()',
-    '_subtree_ids(bigint[])',
-    '_successor(bigint)',
-    '_sum_of_delays(text,double precision,double precision,double precision,double precision)',
-    '_supersede(bigint)',
-    '_surplus(bigint[],integer)',
-    '_suspect_delay(interval)',
-    '_suspect_threshold()',
-    '_suspend_job(bigint)',
-    '_sweep_attempt_starts(integer)',
-    '_sweep_batch(bigint,integer)',
-    '_sweep_bounds(bigint,timestamp with time zone)',
-    '_sweep_crash_counts(integer)',
-    '_sweep_dropped_queue(bigint,integer)',
-    '_sweep_errors(integer)',
-    '_sweep_external_ids(integer)',
-    '_sweep_failure_hooks(integer)',
-    '_sweep_follow_ups(integer)',
-    '_sweep_group_limits(integer)',
-    '_sweep_history()',
-    '_sweep_is_done(bigint,double precision)',
-    '_sweep_job_retentions(integer)',
-    '_sweep_keys(bigint,integer,boolean)',
-    '_sweep_lane(bigint,integer,boolean)',
-    '_sweep_lanes(bigint,integer,boolean)',
-    '_sweep_locks_tried()',
-    '_sweep_position()',
-    '_sweep_queue(bigint,integer,boolean)',
-    '_sweep_queues(bigint[],integer)',
-    '_sweep_retry_states(integer)',
-    '_sweep_run_limits(integer)',
-    '_sweep_second(double precision)',
-    '_sweep_side_rows(integer)',
-    '_sweep_step_failures(integer)',
-    '_sweep_steps(integer)',
-    '_sweep_stopping_leases(integer)',
-    '_sweep_suspects(integer)',
-    '_sweep_whole_queue(bigint,integer)',
-    '_sync_access_grants()',
-    '_tail(bigint,timestamp with time zone)',
-    '_take_death_counts(text)',
-    '_take_dedup_key(queue,job_request)',
-    '_take_free_key(bigint,text)',
-    '_take_job_keys(queue,job_request)',
-    '_take_key(bigint,text,boolean,boolean)',
-    '_take_keys(bigint,text[],boolean,boolean)',
-    '_take_new_external_id(bigint,text)',
-    '_task_of(job,boolean)',
-    '_tended(bigint)',
-    '_throttle_key(bigint)',
-    '_throttled(queue)',
-    '_tick_after_change(schedule,schedule,timestamp with time zone)',
-    '_tick_headers(jsonb,text,timestamp with time zone)',
-    '_tie_up(loose_end[],boolean)',
-    '_time_bucket(timestamp with time zone)',
-    '_time_to_resume(job,timestamp with time zone)',
-    '_timeline()',
-    '_to_record(text,text,jsonb)',
-    '_tombstone()',
-    '_too_large(bigint[],jsonb[])',
-    '_tracked_task(jsonb)',
-    '_transfer_key(bigint,text,bigint)',
-    '_tree_node()',
-    '_tree_nodes(jsonb,integer,integer)',
-    '_trim_to_bytes(tid[],bigint)',
-    '_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)',
-    '_try_lock_jobs(bigint[])',
-    '_try_lock_queue_table()',
-    '_try_lock_ready(tid[],integer,timestamp with time zone)',
-    '_try_share_limits(bigint)',
-    '_try_sweep_lock(bigint,double precision)',
-    '_turn_holds_slot()',
-    '_turn_parked_dependency()',
-    '_turn_parked_group()',
-    '_turn_queued()',
-    '_turn_unparked()',
-    '_unambiguous_pattern(text,integer)',
-    '_unblock_dead_jobs(bigint,integer)',
-    '_undo_wait_times(job[],timestamp with time zone)',
-    '_unlink(job[],text,bigint[],jsonb[])',
-    '_unmarked()',
-    '_unpark_batch()',
-    '_unpark_deferred_dependents(bigint,integer)',
-    '_unpark_dependents(bigint[])',
-    '_unpark_failed_in(bigint,bigint)',
-    '_unpark_for_claim(bigint)',
-    '_unpark_group_jobs(loose_end[])',
-    '_unpark_waiting_jobs(bigint[],bigint[],integer)',
-    '_unrecorded_capabilities()',
-    '_unwrap_dead_letter(bigint,bigint[])',
-    '_utc_offset_change(text,timestamp with time zone,timestamp with time zone)',
-    '_version_timeout(bigint)',
-    '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
-    '_waiting_groups(bigint,timestamp with time zone)',
-    '_waiting_parent_findings()',
-    '_waits_without_deadline(bigint,timestamp with time zone)',
-    '_wake(bigint)',
-    '_wake_groups(queue,text)',
-    '_wake_job(bigint)',
-    '_wake_postponed_jobs(bigint,text,timestamp with time zone)',
-    '_wake_queues(bigint[])',
-    '_wal_timeline()',
-    '_walk(queue,integer,boolean,integer)',
-    '_warn_of_capped_delay(queue,interval,interval)',
-    '_warn_of_dead_letters(bigint)',
-    '_warn_of_failed_dependency(bigint)',
-    '_warn_of_follow_up_queue(text,text)',
-    '_warn_of_months(text,interval,text)',
-    '_warn_of_repeated_work(bigint[])',
-    '_was_claimed(bigint)',
-    '_was_claimed_since(queue,timestamp with time zone)',
-    '_watermark(bigint)',
-    '_whole_trees(bigint[])',
-    '_withdraw(bigint)',
-    '_within_lock_share(text,integer,integer)',
-    '_without_causes(text)',
-    '_without_keys(jsonb,text[])',
-    '_without_obstacles(bigint[],bigint[])',
-    '_worker_findings()',
-    '_written_by_this_xact(xid)',
-    '_yields_external_ids(bigint,bigint[])',
-    'ack(bigint,bigint,jsonb)',
-    'ack_and_keep(bigint,bigint,interval,jsonb)',
-    'ack_many(bigint[],bigint[],jsonb[])',
-    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
-    'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
-    ',jsonb)',
-    'announce_stop(bigint[],bigint[])',
-    'begin_step(bigint,bigint)',
-    'blocked_groups()',
-    'cancel(bigint,boolean)',
-    'cancel_tree(bigint)',
-    'change_jobs(text,jsonb,text,integer,boolean,boolean)',
-    'child_counts(bigint[])',
-    'child_results(bigint)',
-    'claim(text,text,integer,interval)',
-    'claim_delay_ms(text,integer)',
-    'claim_group(text,text,integer,interval)',
-    'count_dead_by_error(text,integer)',
-    'count_dead_letters(text,integer)',
-    'count_jobs(text,text)',
-    'count_matching(jsonb,integer)',
-    'count_matching_by_error(jsonb,integer)',
-    'count_retrying_by_error(jsonb,integer)',
-    'count_substates(text,integer)',
-    'crashing_jobs()',
-    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interv'
-    'al,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb'
-    ')',
-    'dead_letter(bigint,bigint,text)',
-    'dead_letter_job(bigint,text)',
-    'dead_letter_many(bigint[],bigint[],text[])',
-    'declare_schedules(text,jsonb[],text[],boolean,boolean)',
-    'deliver_outbox(text,jsonb[],interval)',
-    'discard_dead(bigint[],text,integer)',
-    'discard_done(bigint)',
-    'doctor()',
-    'drop_queue(text,boolean)',
-    'enqueue(text,jsonb,integer,interval,timestamp with time '
-    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
-    'text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
-    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time '
-    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
-    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
-    'enqueue_outbox(text,text,jsonb,jsonb,jsonb)',
-    'enqueue_tree(jsonb,integer,integer)',
-    'estimate_jobs(boolean)',
-    'explain_job(bigint)',
-    'explain_signal(bigint,text)',
-    'export_jobs(text[],jsonb)',
-    'fail_step(bigint,bigint,text,integer,text,text,jsonb,text)',
-    'find_jobs(jsonb,bigint,integer)',
-    'get_external_ids(bigint)',
-    'get_job(bigint)',
-    'get_job_by_external_id(text,text)',
-    'get_job_errors(bigint)',
-    'get_job_options(bigint)',
-    'get_keep_dead(bigint)',
-    'get_progress(bigint)',
-    'get_result(bigint)',
-    'get_retry_state(bigint)',
-    'get_started_at(bigint)',
-    'get_step_failures(bigint)',
-    'get_steps(bigint)',
-    'get_waits(bigint)',
-    'grant_access(name,text)',
-    'heartbeat(bigint,bigint,interval,jsonb)',
-    'heartbeat_many(bigint[],bigint[],interval[],jsonb[])',
-    'import_jobs(text[],jsonb)',
-    'job_links(bigint,integer)',
-    'job_moved_to(bigint)',
-    'largest_groups(text,integer,integer)',
-    'list_jobs(text,text,text,jsonb,bigint,integer)',
-    'list_workers(text)',
-    'min_client_version()',
-    'next_run_at(text)',
-    'next_runs(text,interval,text,integer,timestamp with time zone)',
-    'pause_children(bigint)',
-    'pause_group(text,text,timestamp with time zone,interval)',
-    'pause_queue(text)',
-    'pause_queue_until(text,timestamp with time zone,interval)',
-    'pause_schedule(text)',
-    'poll_queues(text[])',
-    'poll_queues_expecting_commits(text[])',
-    'pop(text,integer)',
-    'promote(bigint)',
-    'publish(text,jsonb,integer,interval,timestamp with time '
-    'zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
-    'purge_queue(text)',
-    'queue_metrics()',
-    'queue_series(text,interval,interval)',
-    'queue_stats(text,integer)',
-    'raise_epoch(bigint)',
-    'redrive(bigint[],text,integer,boolean)',
-    'redrive_queue(text,integer,boolean)',
-    'release(bigint,bigint,interval)',
-    'release_dedup_key(text,text)',
-    'release_many(bigint[],bigint[],interval[])',
-    'reopen_step(bigint,text)',
-    'repair()',
-    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,'
-    'interval,jsonb)',
-    'reprioritize(bigint,integer)',
-    'require_lease(bigint,bigint)',
-    'rerun_for_children(bigint,bigint,bigint,bigint[])',
-    'reschedule(bigint,timestamp with time zone,interval)',
-    'reserve_sweep(interval)',
-    'restart_attempts(bigint,bigint)',
-    'restore_job(bigint)',
-    'resume(bigint)',
-    'resume_children(bigint)',
-    'resume_group(text,text)',
-    'resume_queue(text)',
-    'resume_schedule(text)',
-    'retry(bigint,bigint,text,interval)',
-    'retry_many(bigint[],bigint[],text[],interval[])',
-    'retry_window(text)',
-    'revoke_access(name,text)',
-    'run_schedule(text)',
-    'save_retry_state(bigint,bigint,integer,jsonb,text)',
-    'save_step(bigint,bigint,text,jsonb)',
-    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
-    'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
-    'schema_version()',
-    'set_group_limits(text,text,integer,integer,interval)',
-    'set_remote_subscriptions(integer,text[])',
-    'set_shard(integer)',
-    'set_storage(text)',
-    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],bo'
-    'olean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
-    'shard_number()',
-    'signal(bigint,text,jsonb)',
-    'signal_by_external_id(text,text,text,jsonb)',
-    'stall_metrics()',
-    'subscribe(text,text)',
-    'suspend(bigint)',
-    'sweep(integer)',
-    'sweep_queue(text,integer)',
-    'task_stats(text,interval,integer)',
-    'test_routing(text)',
-    'unblock_group(text,text)',
-    'unlimited()',
-    'unschedule(text)',
-    'unsubscribe(text,text)',
-    'wait_begin(text)',
-    'wait_end(text)',
-    'wait_for(bigint,bigint,text,interval,text)',
-    'wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)',
-    'wait_for_children(bigint,bigint,text)']);
+    '_sweep_stopped_attempts(integer)',
+    'wait_advice()']);
   return query select 'relation', unnest(array[
-    'access_grant',
-    'alembic_version',
-    'all_jobs',
-    'attempt_start',
-    'claimed_job',
-    'crash_count',
-    'custom_lease',
-    'dead_job',
-    'dead_jobs',
-    'dead_purge',
-    'dead_scan',
-    'death_count',
-    'dedup',
-    'dedup_keys',
-    'done_job',
-    'done_job_expiring',
-    'done_job_forever',
-    'done_job_legacy',
-    'done_job_permanent',
-    'done_jobs',
-    'epoch',
-    'failure_hook',
-    'follow_up',
-    'given_retry_limit',
-    'group_cursor',
-    'group_setting',
-    'group_settings',
-    'group_state',
-    'group_sweep',
-    'group_throttle',
-    'import_id',
-    'import_line',
-    'job',
-    'job_count',
-    'job_error',
-    'job_errors',
-    'job_external_id',
-    'job_id_seq',
-    'job_link',
-    'job_request',
-    'job_retention',
-    'job_step',
-    'job_wait',
-    'jobs',
-    'lane',
-    'last_sweep',
-    'link',
-    'loose_end',
-    'lost_ids',
-    'mark',
-    'mark_seq_seq',
-    'moved_jobs',
-    'passed_over',
-    'passed_producer',
-    'postponed_job',
-    'pruned_pause',
-    'queue',
-    'queue_id_seq',
-    'queue_minute',
-    'queue_option',
-    'queue_options',
-    'queue_pause',
-    'queue_state',
-    'queue_version_seq',
-    'queues',
-    'remote_subscription',
-    'remote_subscriptions',
-    'replacement',
-    'replacement_seq_seq',
-    'retry_state',
-    'routine',
-    'run_limit',
-    'schedule',
-    'schedule_declaration',
-    'schedule_option',
-    'schedule_options',
-    'schedule_owner',
-    'schedules',
-    'starts_known_from',
-    'step_failure',
-    'stopping_lease',
-    'subscription',
-    'subscriptions',
-    'substate_count',
-    'suspect',
-    'sweep_cursor',
-    'task_minute',
-    'task_state',
-    'throttle',
-    'throttle_seq_seq',
-    'timeline',
-    'worker_report',
-    'workers']);
+    'stopped_attempt']);
 end
 $$;
 
@@ -33490,6 +32293,15 @@ declare
   with_crashes bigint[];
   suspects bigint[];
 begin
+  insert into stopped_attempt (job_id, number)
+  select u.id, latest.number
+  from unnest(job_ids) u (id)
+  cross join lateral (
+    select e.number from job_error e where e.job_id = u.id order by e.number desc limit 1
+  ) latest
+  -- An import can bring a job back with a shorter history.
+  on conflict do nothing;
+
   with carried as (
     insert into crash_count (job_id, token, crashed_at, attempt, crashes)
     select j.id, j.token, c.crashed_at, j.attempt, c.crashes
@@ -34022,8 +32834,7 @@ as $$
       ) report (sent_at)
       cross join lateral (
         select greatest(
-          -- The mean of the failed runs, if every other run took as long as the longest one.
-          (x.run_seconds - greatest(x.runs - x.failed, 0) * x.max_run_seconds) / x.failed,
+          _mean_failed_seconds(x),
           -- Quick successes make that bound useless. The longest run then counts as this job's if
           -- its current attempt is long, and has taken twice the highest possible mean of those.
           (select x.max_run_seconds from _attempt_start(j) s
@@ -34041,7 +32852,10 @@ as $$
   from (
     select min(e.failed_at) as previous, max(e.failed_at) as latest
     from (
-      select x.failed_at from job_error x where x.job_id = j.id order by x.number desc limit 2
+      select x.failed_at from job_error x
+      where x.job_id = j.id and x.number <= (select f.number from _latest_failures(j.id, 1) f)
+      order by x.number desc
+      limit 2
     ) e
     having count(e.failed_at) = 2
   ) failure
@@ -34072,9 +32886,13 @@ begin
     and d.replaced_at <= clock - _rollout_period()
     -- changed_at is the time at which a worker last applied the new list.
     and d.refused_at > o.changed_at
-    -- Of the workers that started since the rollout began, only later ones are still running.
-    and least(o.changed_at + report_delay, d.refused_at) < (
-      select min(w.first_seen_at) from workers w
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
       where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
         and (known.queues is null
           or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
@@ -34101,6 +32919,7 @@ set jit = off
 as $$
 declare
   max_errors constant integer := 5000;
+  min_run_time constant interval := interval '1 second';
   errors bigint;
   candidates bigint[];
 begin
@@ -34125,13 +32944,29 @@ begin
   end if;
 
   return query
-  with slow as materialized (
+  with slow_task as materialized (
+    select distinct m.queue_id, m.task from task_minute m
+    where m.minute <= clock and _mean_failed_seconds(m) >= date_part('epoch', min_run_time)
+  ), slow as materialized (
     select j.id, j.lane_id, _tracked_task(j.headers -> 'task') as task,
       j.lease_until is not null as has_lease, counted.failures, last_run.run_time
     from job j
     cross join lateral (
       select _failed_runs(j.id, j.attempt, j.last_error) - (j.lease_until is not null)::integer
+      -- In an outage, thousands of jobs fail quickly. Skip those for which _last_failed_run has no
+      -- evidence of a long attempt, before their histories are read.
+      where j.lease_until is not null
+        or (_queue_of(j.lane_id), _tracked_task(j.headers -> 'task') collate "C")
+          in (select t.queue_id, t.task from slow_task t)
+        or exists (select from attempt_start a where a.job_id = j.id offset 0)
       offset 0
+    ) ended (runs)
+    cross join lateral (
+      select ended.runs - count(*)::integer from stopped_attempt a
+      where a.job_id = j.id
+        -- Earlier entries precede a redrive.
+        and a.number > (select max(e.number) from job_error e where e.job_id = a.job_id)
+          - ended.runs
     ) counted (failures)
     cross join lateral (
       select * from _last_failed_run(j, clock) where counted.failures >= _failure_threshold()
@@ -34145,24 +32980,1471 @@ begin
       and (last_run.run_time >= interval '1 minute'
         -- Shorter attempts also occupy a slot most of the time if the backoff is shorter still.
         -- A release moves run_at, so the wait before the attempt counts as well as the one after.
-        or last_run.run_time >= interval '1 second'
+        or last_run.run_time >= min_run_time
           and (j.run_at <= last_run.failed_at + last_run.run_time
             or last_run.failed_at <= last_run.previous_failed_at + 2 * last_run.run_time))
   )
   select q.name collate "default", nullif(s.task, ''), s.id, s.failures, s.run_time,
-    clock - (
-      -- The history can begin with failures from before a redrive.
-      select min(e.failed_at)
-      from (
-        select x.failed_at from job_error x where x.job_id = s.id
-        order by x.number desc limit s.failures
-      ) e)
+    -- The history can begin with failures from before a redrive.
+    clock - (select min(f.failed_at) from _latest_failures(s.id, s.failures) f)
   from slow s
   cross join lateral (
     select v.name from queue v
     where v.id = _queue_of(s.lane_id) and v.current and not _is_paused(v.id, v.paused) offset 0) q
   -- A job can have reached a sleep or a wait since it failed.
   where s.has_lease or _substate(s.id, clock) = 'retrying';
+end
+$$;
+
+create or replace function _advice_state()
+returns table (
+  asked_at numeric,
+  sampled_since numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  contended_rate numeric
+)
+language sql
+stable
+set search_path from current
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
+    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+$$;
+
+create or replace function _early_objects()
+returns table (kind text, name text)
+language plpgsql
+immutable
+rows 1000
+set search_path from current
+as $$
+begin
+  return query select 'function', unnest(array[
+    '_absent(bigint)',
+    '_ack_in_slices(bigint[],bigint[],jsonb[])',
+    '_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])',
+    '_action_filter(text,jsonb)',
+    '_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)',
+    '_add_dependencies(bigint[],bigint[])',
+    '_add_done_day(timestamp with time zone)',
+    '_add_ended_children(bigint[],jsonb)',
+    '_add_error_details(bigint,jsonb)',
+    '_add_job(queue,job_request)',
+    '_add_lane(bigint,boolean,boolean)',
+    '_add_to_series(bigint,timestamp with time zone,jsonb)',
+    '_add_to_tasks(bigint,timestamp with time zone,jsonb)',
+    '_adopt(bigint[],bigint)',
+    '_advance_heads(bigint)',
+    '_advance_marks(bigint)',
+    '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
+    '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
+    '_advance_watermarks(bigint)',
+    '_ailing_schedules()',
+    '_align_window(bigint,interval,interval)',
+    '_all_lanes()',
+    '_announce(bigint)',
+    '_apply_grants()',
+    '_apply_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_apply_import()',
+    '_apply_item(job_request,jsonb)',
+    '_apply_job_options(queue,jsonb)',
+    '_apply_job_replacement(bigint)',
+    '_apply_on_dead(bigint[])',
+    '_apply_policy(queue,text,interval,text,text)',
+    '_apply_queue_settings(queue,queue,text,text[])',
+    '_apply_replacement(bigint,text)',
+    '_apply_retry_for(queue,job_request)',
+    '_apply_schedule_edit(schedule,schedule)',
+    '_apply_storage(boolean)',
+    '_argument_forms(text)',
+    '_argument_path(text,text)',
+    '_array_bounds(anyarray)',
+    '_array_select(anyarray,bigint[])',
+    '_assign_external_id(bigint,text,bigint)',
+    '_assign_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_assign_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_assign_request_key(bigint,job_request,bigint,timestamp with time zone)',
+    '_at_hand(tid[],integer,timestamp with time zone)',
+    '_attach_children(bigint[],bigint)',
+    '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
+    '_attempt_start(job)',
+    '_awaits_commit(queue)',
+    '_backlog(bigint,integer,timestamp with time zone)',
+    '_backlog_hint(bigint,text)',
+    '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
+    '_backoff(integer,text,double precision,interval,interval,numrange)',
+    '_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)',
+    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])',
+    '_begin_sweep(text,integer)',
+    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)',
+    '_blocked_in_group(job)',
+    '_boolean_option(jsonb,text)',
+    '_broken_indexes()',
+    '_bucket_is_free(bigint,timestamp with time zone)',
+    '_bucket_lock_key(bigint,timestamp with time zone)',
+    '_budget()',
+    '_budget_is_per_queue(integer)',
+    '_budget_is_spent()',
+    '_budget_left(text)',
+    '_bury(bigint[],text,text[])',
+    '_bury_expired(integer,boolean)',
+    '_bury_orphans(bigint,integer)',
+    '_call_enqueue(text,job_request)',
+    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)',
+    '_can_replay(jsonb)',
+    '_can_run(bigint)',
+    '_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_cancel_dependent(job,bigint)',
+    '_cancel_family(bigint,boolean)',
+    '_cancel_locked(bigint[])',
+    '_cancel_subtree(bigint,boolean)',
+    '_cancelled_by(jsonb)',
+    '_cancelled_dependents(bigint[],integer)',
+    '_candidate_groups(bigint,timestamp with time zone)',
+    '_candidates_within_bytes(tid[])',
+    '_capabilities()',
+    '_capability_privileges()',
+    '_carry_crash_count(bigint,bigint)',
+    '_carry_on(job[])',
+    '_ceil_to_ms(double precision)',
+    '_change_dead_batch(text,jsonb,bigint[],boolean)',
+    '_change_live_batch(text,jsonb,bigint[],boolean)',
+    '_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)',
+    '_change_queues(boolean)',
+    '_channel(bigint)',
+    '_check_access(name,text)',
+    '_check_alignment(jsonb,text,interval)',
+    '_check_arrays(text[],text[])',
+    '_check_batch(jsonb[],text[])',
+    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
+    '_check_bound(integer)',
+    '_check_bulk_caller()',
+    '_check_caller(regproc)',
+    '_check_choice(text,text,text[])',
+    '_check_counts(jsonb)',
+    '_check_dead_letter(bigint,text,jsonb,jsonb)',
+    '_check_dead_selection(bigint[],text,integer)',
+    '_check_dedup(text,text,interval,interval,boolean,bigint)',
+    '_check_duration(text,interval,boolean)',
+    '_check_edited_job(schedule,schedule)',
+    '_check_filter(text,text)',
+    '_check_group(text,bigint)',
+    '_check_group_limit(text,integer,integer)',
+    '_check_import()',
+    '_check_items(bigint[],bigint[],text[])',
+    '_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)',
+    '_check_job_filter(jsonb)',
+    '_check_job_option(text,jsonb)',
+    '_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])',
+    '_check_key(text,text,interval,interval,boolean,bigint)',
+    '_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
+    '_check_lease(text,interval)',
+    '_check_letter(bigint,text,jsonb,jsonb)',
+    '_check_limits(text,integer,integer,interval,integer,text)',
+    '_check_links(bigint[],text)',
+    '_check_move(text[])',
+    '_check_node(jsonb,integer,integer)',
+    '_check_not_null(text,anyelement)',
+    '_check_options(jsonb)',
+    '_check_other_job_options(jsonb)',
+    '_check_pattern(text)',
+    '_check_queue_list(text[],integer[],boolean[])',
+    '_check_queue_name(text)',
+    '_check_queue_options(jsonb)',
+    '_check_record(text,jsonb,text[],text[])',
+    '_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)',
+    '_check_run_time(timestamp with time zone,interval)',
+    '_check_schedule(text,text,interval,text)',
+    '_check_schedule_runs(schedule,timestamp with time zone)',
+    '_check_settle_arrays(bigint[],bigint[],text[],text[])',
+    '_check_step_name(text,text)',
+    '_check_step_record(jsonb)',
+    '_check_task_counts(jsonb)',
+    '_check_times(text,interval,text)',
+    '_check_topic(text)',
+    '_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)',
+    '_checked_request(job_request)',
+    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)',
+    '_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)',
+    '_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)',
+    '_claim_budget_bytes()',
+    '_claim_budget_rows()',
+    '_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])',
+    '_claim_grouped(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_order(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_limited(text,text,integer,interval,boolean,boolean)',
+    '_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)',
+    '_claim_made_progress(bigint)',
+    '_claim_past_suspects(text,text,integer,integer,interval,boolean)',
+    '_claim_within_bytes(text,text,integer,interval,boolean,boolean)',
+    '_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])',
+    '_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])',
+    '_cleanup_item(bigint,bigint,text,text,boolean)',
+    '_clear_progress(bigint)',
+    '_clear_side_rows(bigint)',
+    '_clear_unfinished_maintenance(bigint)',
+    '_clock_change(text,timestamp with time zone,timestamp with time zone)',
+    '_column_write_privileges()',
+    '_commit_check_interval()',
+    '_complete_request(queue,job_request)',
+    '_copy_errors(bigint,bigint)',
+    '_count_by_error(jsonb,integer)',
+    '_count_deaths(text,bigint,timestamp with time zone)',
+    '_count_declined_lock()',
+    '_count_deferred_unparks(bigint,bigint)',
+    '_count_sweep_lock()',
+    '_count_within_bytes(bigint,integer,bigint)',
+    '_crash_count_applies(job,bigint,integer)',
+    '_crash_findings()',
+    '_crashes_until_isolated()',
+    '_cron_days(bigint[],date)',
+    '_cron_next_in_zone(bigint[],text,timestamp with time zone)',
+    '_cron_next_local(bigint[],timestamp without time zone)',
+    '_cron_value(text,text[])',
+    '_dead_family(bigint[],boolean)',
+    '_dead_ids(bigint[],text,integer)',
+    '_dead_letter_expired(bigint[])',
+    '_dead_letter_jobs(bigint[],text,text[])',
+    '_dead_member(bigint)',
+    '_dead_scan_start(bigint,timestamp with time zone)',
+    '_dead_tree_ids(bigint[],boolean)',
+    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)',
+    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)',
+    '_declaration_status(schedule_declaration)',
+    '_declare_schedule(schedule_declaration,jsonb)',
+    '_declined_locks()',
+    '_dedup_window(text,interval)',
+    '_defer_group_unparks(queue,bigint)',
+    '_defer_link_flag(bigint)',
+    '_defer_replacement(queue,job_request)',
+    '_defer_suspects(bigint[],text)',
+    '_deferred_link_flags()',
+    '_defers_maintenance()',
+    '_delete_dead_jobs(bigint[])',
+    '_delete_done_job(bigint)',
+    '_delete_for_replace(bigint)',
+    '_delete_history(regclass,date)',
+    '_delete_links(bigint[])',
+    '_delete_moved_queues(bigint[],bigint[],integer)',
+    '_delete_moved_schedules(text[])',
+    '_delete_queue_rows(bigint,integer)',
+    '_delete_side_rows(bigint[])',
+    '_delete_steps(bigint[],bigint)',
+    '_depend(bigint[],bigint[])',
+    '_descend(bigint[])',
+    '_dims(anyarray)',
+    '_done_day(timestamp with time zone)',
+    '_doublings(double precision)',
+    '_drop_legacy_tables()',
+    '_due_before_wait(bigint,timestamp with time zone)',
+    '_duration_option(jsonb,text,boolean)',
+    '_earlier_version(text,text[],text[])',
+    '_empty_legacy_tables()',
+    '_end_of_waits(bigint,text[])',
+    '_end_wait(bigint,text,text,text)',
+    '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_enqueue_each(queue,job_request[],text[])',
+    '_enqueue_follow_up(job,text,text)',
+    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_tick(schedule,timestamp with time zone)',
+    '_enter_timeline()',
+    '_entomb(bigint[],text,text[],bigint[])',
+    '_epoch_lock_key()',
+    '_error_group(text)',
+    '_error_message(text)',
+    '_error_pattern(text)',
+    '_evaluate_deps(bigint[])',
+    '_evaluate_group_heads(queue,text[])',
+    '_evaluate_lane_heads(bigint,integer)',
+    '_exact(interval)',
+    '_exact_or_forever(interval)',
+    '_excess_privileges()',
+    '_excess_slot_holders(bigint[],integer)',
+    '_exhaustion_errors(bigint[])',
+    '_expected_indexes()',
+    '_expire_in_batches(integer,integer)',
+    '_expire_in_queue(bigint,integer,boolean)',
+    '_expire_jobs(integer,boolean)',
+    '_expire_oldest_jobs(integer)',
+    '_expire_queue_jobs(bigint,integer)',
+    '_expired_at_export(timestamp with time zone,timestamp with time zone)',
+    '_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)',
+    '_expired_legacy_tables(date)',
+    '_expired_until(integer)',
+    '_expires_for(bigint,bigint)',
+    '_expiry_checked_at(bigint,timestamp with time zone)',
+    '_expiry_cursor(integer)',
+    '_expiry_days(regclass)',
+    '_expiry_error()',
+    '_expiry_errors(bigint[])',
+    '_expiry_overlap()',
+    '_explain_backlog(job,timestamp with time zone)',
+    '_explain_group(queue,job,timestamp with time zone)',
+    '_explain_limits(queue,timestamp with time zone)',
+    '_explain_links(bigint,bigint,text)',
+    '_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_export_records(bigint[])',
+    '_export_schedules(text[])',
+    '_exported_jobs(bigint[],timestamp with time zone)',
+    '_external_id_holder(bigint,text)',
+    '_failed_dependency(bigint,text)',
+    '_failed_runs(bigint,integer,text)',
+    '_failover_is_checked()',
+    '_failure_hook(bigint,integer)',
+    '_failure_of(bigint,bigint)',
+    '_failure_threshold()',
+    '_filter_direction(jsonb)',
+    '_filter_ids(jsonb)',
+    '_filter_run_time(jsonb)',
+    '_filter_sources(jsonb)',
+    '_find_queue(text)',
+    '_find_schedule(text)',
+    '_finish_jobs(job[],text,bigint[],jsonb[])',
+    '_finish_release()',
+    '_fire(schedule,timestamp with time zone,integer)',
+    '_fire_due_schedules(integer,bigint)',
+    '_fire_schedule(schedule,timestamp with time zone,integer)',
+    '_fire_schedules(integer,bigint)',
+    '_first_bit(bigint,integer)',
+    '_first_due_at(queue,timestamp with time zone)',
+    '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
+    '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
+    '_first_lane(bigint)',
+    '_first_signal(bigint,text[])',
+    '_fits(jsonb,integer)',
+    '_fixed_interval(interval)',
+    '_fixed_interval_or_inf(interval)',
+    '_flag_linked(bigint[])',
+    '_flag_links_on_replica()',
+    '_flag_queue_side_rows(bigint)',
+    '_flag_side_rows(bigint[])',
+    '_flush_wal()',
+    '_follow_up_findings()',
+    '_follow_up_option_names()',
+    '_follow_up_request(jsonb)',
+    '_forget(bigint[])',
+    '_forget_lost_jobs()',
+    '_forget_old_declarations(timestamp with time zone)',
+    '_forward_external_ids(bigint,bigint)',
+    '_forward_side_rows(bigint,bigint,boolean)',
+    '_forward_steps(bigint,bigint,integer)',
+    '_free_keys(loose_end[],boolean)',
+    '_free_places(queue,text)',
+    '_free_slots(queue,text)',
+    '_function_findings()',
+    '_function_hashes()',
+    '_give_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_give_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_give_up(bigint[])',
+    '_granted_privileges()',
+    '_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
+    '_group_can_start(queue,text,timestamp with time zone)',
+    '_group_findings()',
+    '_group_is_blocked(bigint,text)',
+    '_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_key(bigint,text)',
+    '_group_limits(queue,text,timestamp with time zone)',
+    '_group_limits_lock_key(bigint)',
+    '_group_limits_swept_until()',
+    '_group_lock_key(bigint,text)',
+    '_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_stall(queue,timestamp with time zone)',
+    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)',
+    '_handle_failover()',
+    '_has_begun(bigint)',
+    '_has_done_day(timestamp with time zone)',
+    '_has_given_retry_limit(bigint)',
+    '_has_group_limits(bigint)',
+    '_has_initial_state(jsonb)',
+    '_has_jobs()',
+    '_has_late_jobs(bigint)',
+    '_has_other_privileges(oid)',
+    '_has_outlasted_children(bigint)',
+    '_has_parked_jobs(bigint,text)',
+    '_has_pending_link_flags()',
+    '_has_queued_jobs(bigint,text,timestamp with time zone)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)',
+    '_has_retry_formula(double precision)',
+    '_has_side_options(jsonb)',
+    '_has_side_rows(job)',
+    '_has_started(bigint)',
+    '_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_has_unmet_deps(bigint,text)',
+    '_head_is_behind()',
+    '_head_is_stalled(bigint,timestamp with time zone)',
+    '_held_up(job)',
+    '_history_findings()',
+    '_history_row(job,text,jsonb,timestamp with time zone)',
+    '_hold_back(bigint[])',
+    '_hold_group(queue,text,integer)',
+    '_holder_lookahead()',
+    '_id_as_number(jsonb)',
+    '_idle_key(bigint)',
+    '_idle_lock_key(bigint)',
+    '_ids_to_lock(bigint[],boolean)',
+    '_import_committed()',
+    '_import_expired_leases()',
+    '_import_external_ids()',
+    '_import_groups(bigint[])',
+    '_import_keys()',
+    '_import_lines_read()',
+    '_import_live_jobs(bigint[])',
+    '_import_lock_key(bigint)',
+    '_import_queues()',
+    '_import_schedules(jsonb)',
+    '_imported_id(bigint,text)',
+    '_imported_job(jsonb,bigint)',
+    '_in_id_order(bigint[])',
+    '_in_turn(bigint[],tid[],boolean)',
+    '_index_findings()',
+    '_index_repair(text,text,text,text)',
+    '_inherit_delay(job,interval,timestamp with time zone)',
+    '_input_index(bigint,bigint[],integer[])',
+    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])',
+    '_insert_job(queue,job_request)',
+    '_insert_job_with_options(queue,job_request)',
+    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)',
+    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])',
+    '_insert_new_job(queue,job_request,bigint)',
+    '_insert_plain_batch(queue,jsonb[])',
+    '_insert_restored_job(done_job)',
+    '_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)',
+    '_installation_findings()',
+    '_interface()',
+    '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
+    '_is_ascending(bigint[])',
+    '_is_dead_letter(jsonb)',
+    '_is_declared_shared()',
+    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
+    '_is_due_soon(timestamp with time zone,timestamp with time zone)',
+    '_is_held_back(queue,text)',
+    '_is_in_sorted(bigint,bigint[])',
+    '_is_in_wait(bigint)',
+    '_is_letter_link(boolean,text)',
+    '_is_number_between(jsonb,numeric,numeric,boolean)',
+    '_is_outbox_job(integer,jsonb)',
+    '_is_own_function(text)',
+    '_is_parked(smallint)',
+    '_is_paused(bigint,boolean)',
+    '_is_plain_follow_up(jsonb)',
+    '_is_postponed(bigint,text,timestamp with time zone,bigint)',
+    '_is_queue_pattern(text)',
+    '_is_read_committed()',
+    '_is_same_application(schedule_declaration,text,text[])',
+    '_is_small_json(jsonb)',
+    '_is_stop_announced(bigint,bigint)',
+    '_is_subscriber()',
+    '_is_superseded(bigint)',
+    '_is_unlogged()',
+    '_is_valid_batch(bigint[],bigint[])',
+    '_is_valid_content(jsonb,jsonb,integer)',
+    '_is_valid_duration(interval)',
+    '_is_valid_external_id(jsonb)',
+    '_is_valid_headers(jsonb,integer)',
+    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)',
+    '_is_valid_key(text)',
+    '_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)',
+    '_is_valid_priority(integer)',
+    '_is_valid_retry_for(interval)',
+    '_is_valid_run_at(timestamp with time zone,timestamp with time zone)',
+    '_job_bytes(bigint)',
+    '_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)',
+    '_job_findings()',
+    '_job_of_dead(dead_job)',
+    '_job_of_done(done_job)',
+    '_job_of_letter(bigint)',
+    '_job_option_names()',
+    '_job_settings(queue,jsonb)',
+    '_job_state(bigint)',
+    '_job_timeout(job,bigint,interval)',
+    '_job_updates()',
+    '_jobs_checked_past_head()',
+    '_jobs_with_external_id(text)',
+    '_jobs_within_budget(text,bigint[])',
+    '_jobs_within_bytes(text,integer,bigint)',
+    '_json_bytes(jsonb)',
+    '_json_digest(jsonb)',
+    '_json_field(text,jsonb)',
+    '_judge(bigint[])',
+    '_judge_groups(queue,text[])',
+    '_keep(job[],text,bigint[],jsonb[])',
+    '_keep_house(bigint)',
+    '_keep_key_until(bigint,timestamp with time zone)',
+    '_keep_links_for_replay(bigint[],bigint[])',
+    '_keeps_position(job,job_request,timestamp with time zone)',
+    '_kept_by_replacement(job,queue,job_request,timestamp with time zone)',
+    '_kept_lane(bigint)',
+    '_key_cursor_id(bigint)',
+    '_key_holders(text,bigint[])',
+    '_key_row(bigint,text)',
+    '_lane_has_side_rows(lane)',
+    '_lane_id(bigint,integer)',
+    '_lane_key(bigint)',
+    '_lane_lock_key(bigint)',
+    '_lane_sample_size()',
+    '_lane_sweep_is_due(mark,timestamp with time zone)',
+    '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_last_lane(bigint)',
+    '_last_replacement(bigint,text)',
+    '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
+    '_lease_end(job)',
+    '_let_go(bigint[])',
+    '_let_in(queue,text,boolean,boolean)',
+    '_letter_of(bigint)',
+    '_letter_options(jsonb)',
+    '_letter_payload(job,text,text,timestamp with time zone)',
+    '_letter_settings(jsonb,queue)',
+    '_like_pattern(text)',
+    '_limit_lock_key(bigint)',
+    '_limited_until(queue)',
+    '_limits_lock_key_0003(bigint)',
+    '_line_up(queue,integer)',
+    '_link(bigint[],bigint,bigint[],text,job)',
+    '_link_committed()',
+    '_link_dead_letter(bigint,bigint,text)',
+    '_link_key()',
+    '_link_lock_key()',
+    '_link_new_jobs(bigint[],bigint,bigint[],text,job)',
+    '_link_request(bigint[],job_request,job)',
+    '_linked_children(bigint,bigint,integer,integer)',
+    '_linked_parent(bigint)',
+    '_listing_hint(jsonb)',
+    '_live_dead_or_gone(bigint)',
+    '_live_state(job,timestamp with time zone)',
+    '_lock_batch(bigint[],bigint[])',
+    '_lock_dead_jobs(bigint[],text,integer)',
+    '_lock_dead_members(bigint[])',
+    '_lock_dead_trees(bigint[])',
+    '_lock_for_move(bigint[])',
+    '_lock_group_batch(queue,text,timestamp with time zone,integer)',
+    '_lock_in_order(bigint[],bigint[])',
+    '_lock_is_free(bigint)',
+    '_lock_is_shareable(bigint)',
+    '_lock_jobs(bigint[],boolean)',
+    '_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)',
+    '_lock_limit_usage(queue)',
+    '_lock_limits(text,boolean,boolean)',
+    '_lock_oldest_dead_jobs(text,integer,bigint[])',
+    '_lock_queue_table(boolean)',
+    '_locks_left()',
+    '_long_running_jobs(bigint,timestamp with time zone)',
+    '_longest_duration()',
+    '_longest_retry_delay(double precision)',
+    '_look_again(loose_end[])',
+    '_look_ahead(bigint,integer)',
+    '_loose_end(bigint,bigint,text,text,boolean)',
+    '_lost(bigint,text)',
+    '_lost_or_gone(bigint)',
+    '_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)',
+    '_maintain_for_claim(bigint)',
+    '_maintain_queue(bigint)',
+    '_maintenance_failed_at(bigint)',
+    '_maintenance_interval()',
+    '_maintenance_is_due(bigint,timestamp with time zone)',
+    '_maintenance_is_unfinished(bigint)',
+    '_make_days(bigint)',
+    '_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
+    '_mark_later(bigint)',
+    '_mark_linked(bigint[])',
+    '_matching_jobs(jsonb,bigint,integer)',
+    '_max_bytes()',
+    '_max_crashes_error(bigint)',
+    '_max_drained_lanes()',
+    '_max_expired_run()',
+    '_max_follow_up_bytes()',
+    '_max_groups_per_scan()',
+    '_max_integer()',
+    '_max_retry_delay(interval,interval,queue)',
+    '_max_tasks()',
+    '_max_tested_buckets()',
+    '_may_be_suspect(text)',
+    '_may_have_substate(job,timestamp with time zone)',
+    '_mend_links(integer)',
+    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
+    '_misfire_window(text,interval)',
+    '_missing_follow_up_queues(integer)',
+    '_move_group_cursor(bigint,bigint,text)',
+    '_move_to_dead(bigint[],text,text[],bigint[])',
+    '_must_wait(bigint,text)',
+    '_named_zone(text)',
+    '_need_read_committed(text)',
+    '_needs_evaluation(boolean,bigint)',
+    '_new_declaration(text,jsonb[],text[])',
+    '_new_run_time(timestamp with time zone,interval)',
+    '_next_claim(queue)',
+    '_next_due(queue)',
+    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
+    '_next_job_id()',
+    '_next_maintenance_at(bigint)',
+    '_next_queues(bigint,bigint)',
+    '_next_run(bigint[],text,timestamp with time zone)',
+    '_next_tick(bigint[],interval,text,timestamp with time zone)',
+    '_next_time(bigint[],timestamp without time zone)',
+    '_next_token(bigint,bigint)',
+    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)',
+    '_no_idle_consumer(bigint)',
+    '_no_job()',
+    '_no_open_producer(bigint)',
+    '_nobody_waits(bigint)',
+    '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
+    '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_if_idle(bigint)',
+    '_notify_job_queues(bigint[])',
+    '_notify_of_jobs(bigint,boolean,boolean)',
+    '_notify_queue_change(queue,boolean)',
+    '_notify_running(bigint[])',
+    '_now()',
+    '_obtain_external_id(bigint,text,bigint[])',
+    '_old_xid_age(timestamp with time zone)',
+    '_oldest_orphans(text,integer)',
+    '_open_claim_budget()',
+    '_open_waits(bigint)',
+    '_option_keys()',
+    '_order_candidates(bigint[],tid[],boolean)',
+    '_ours(xid)',
+    '_outbox_arguments(jsonb)',
+    '_outbox_attempts()',
+    '_outbox_request(jsonb,jsonb,jsonb)',
+    '_outdated_versions(bigint[])',
+    '_oversized_results(bigint[],jsonb[])',
+    '_own_keep_dead(bigint,integer)',
+    '_own_objects()',
+    '_own_run_at(job)',
+    '_page_of_jobs(jsonb,bigint,integer)',
+    '_park_dependents(bigint[])',
+    '_park_group_backlog(queue,integer)',
+    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)',
+    '_parse_cron(text)',
+    '_parse_cron_field(text,integer)',
+    '_pass_key(bigint,text,bigint)',
+    '_pause_end(bigint)',
+    '_payload_bytes(jsonb,jsonb)',
+    '_pending_cancellations(bigint)',
+    '_pending_link_flags()',
+    '_pending_wait(bigint,timestamp with time zone,timestamp with time zone)',
+    '_pick(anyarray,bigint[])',
+    '_pick_up(bigint,integer)',
+    '_plain_jobs_within_bytes(bigint,integer)',
+    '_policy(queue,text,interval,text,text)',
+    '_policy_frees_key_on_claim(text)',
+    '_policy_serializes(text)',
+    '_poll_queues(text[],boolean)',
+    '_postpone_suspects(bigint,integer,integer)',
+    '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_first_registration()',
+    '_prepare_request(queue,job_request)',
+    '_priority_of(bigint)',
+    '_privilege_findings()',
+    '_producer_clock(bigint)',
+    '_producer_horizon(bigint,timestamp with time zone)',
+    '_prune_schedule(text,timestamp with time zone)',
+    '_publish_each(queue[],job_request)',
+    '_purge_by_own_retention(bigint,integer)',
+    '_purge_by_queue_retention(bigint,timestamp with time zone,integer)',
+    '_purge_dead_jobs(queue,integer)',
+    '_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)',
+    '_queue_findings()',
+    '_queue_ids(text)',
+    '_queue_lanes(bigint,timestamp with time zone)',
+    '_queue_of(bigint)',
+    '_queue_of_job(bigint)',
+    '_queue_option_names()',
+    '_queue_run_limit(bigint)',
+    '_queue_tail(bigint,timestamp with time zone)',
+    '_queues_to_sweep()',
+    '_read_dead_letter(bigint)',
+    '_reader_findings()',
+    '_readmit(queue,jsonb,jsonb,text)',
+    '_ready_in_lane(queue,bigint,bigint,timestamp with time zone)',
+    '_ready_jobs(bigint,integer,timestamp with time zone)',
+    '_recent_outcomes(bigint,integer,timestamp with time zone)',
+    '_recheck_dead_jobs(bigint,timestamp with time zone,integer)',
+    '_recheck_groups(bigint,text[])',
+    '_reconfigure_batch(jsonb,bigint[],boolean)',
+    '_reconfigured_letter(jsonb)',
+    '_record_crashes(bigint[])',
+    '_record_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)',
+    '_record_errors(bigint[],text[])',
+    '_record_expiry_check(bigint,timestamp with time zone)',
+    '_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_record_failed_unpark(bigint,bigint)',
+    '_record_failover_check(bigint)',
+    '_record_fields(text)',
+    '_record_follow_up(bigint,bigint,text,bigint)',
+    '_record_group_limit_sweep(timestamp with time zone)',
+    '_record_link_outcome(bigint[],text,jsonb[],text[])',
+    '_record_maintenance_failure(bigint,timestamp with time zone)',
+    '_record_moved_jobs(bigint[],integer)',
+    '_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)',
+    '_record_progress(bigint)',
+    '_record_replacement(bigint,bigint,text)',
+    '_record_reported_failures(bigint[])',
+    '_record_side_row_sweep(timestamp with time zone)',
+    '_record_start(bigint,bigint,timestamp with time zone)',
+    '_record_stopped_attempts(bigint[])',
+    '_record_suspects(bigint[])',
+    '_record_sweep(boolean)',
+    '_record_unfinished_maintenance(bigint)',
+    '_record_unknown_task(bigint,bigint)',
+    '_recover_late_jobs(bigint,integer)',
+    '_redrive_jobs(bigint[],boolean)',
+    '_redrive_obstacle(bigint)',
+    '_redrive_with_dependents(text,jsonb,bigint[],boolean)',
+    '_reenter_job(job,text,timestamp with time zone,interval)',
+    '_register_job_lanes(bigint[])',
+    '_register_producer(bigint)',
+    '_registered_lanes()',
+    '_reinsert_parents(job[])',
+    '_reject_follow_up_queue(text)',
+    '_reject_remote_topic(text)',
+    '_rejoin_absent_parent(bigint[],bigint)',
+    '_release_keys(loose_end[],boolean)',
+    '_release_keys_and_slots(loose_end[],boolean)',
+    '_release_suspects(bigint[],text)',
+    '_release_to_wait(bigint,bigint,timestamp with time zone)',
+    '_released_failures(bigint)',
+    '_remove_drained_lanes(bigint,integer)',
+    '_remove_jobs(bigint,boolean)',
+    '_renew_budget(text)',
+    '_renewable_rows(integer)',
+    '_reopen(bigint[])',
+    '_repair()',
+    '_repair_job_links(bigint[],integer)',
+    '_repair_links(integer)',
+    '_replace_job(job,queue,job_request)',
+    '_replacement_committed()',
+    '_replacement_timing(job_request,interval)',
+    '_replaces(text)',
+    '_replayed_id(bigint)',
+    '_report(bigint[],text,jsonb[],text[])',
+    '_request_may_wait(job_request)',
+    '_requeue_parents(job[])',
+    '_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])',
+    '_require_group_key(text)',
+    '_require_live_jobs(bigint[])',
+    '_require_read_committed(text)',
+    '_required_privileges()',
+    '_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)',
+    '_reserve_external_id(bigint,text)',
+    '_reserve_key(bigint,text,boolean,boolean)',
+    '_reserve_keys(bigint,text[],boolean,boolean)',
+    '_reserve_outbox_keys(queue,jsonb[])',
+    '_reset_queue_settings(queue,text[])',
+    '_reset_side_rows(bigint[],boolean)',
+    '_reset_steps(job)',
+    '_resolve_dedup(queue,text,boolean,boolean)',
+    '_resolve_key(queue,text,boolean,boolean)',
+    '_resolve_request(queue,job_request)',
+    '_restore_lanes()',
+    '_restore_links(bigint[])',
+    '_restore_queue_lanes(bigint)',
+    '_retry_error(bigint,timestamp with time zone,text)',
+    '_retry_findings(bigint[])',
+    '_retry_for_option(jsonb)',
+    '_retry_formula(double precision,double precision)',
+    '_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)',
+    '_retry_unparks(bigint,integer)',
+    '_retry_window_findings()',
+    '_revive(bigint[])',
+    '_revoke_reads(regrole,text,text[])',
+    '_role_capabilities()',
+    '_rollout_period()',
+    '_rotate_candidates(queue,integer,boolean,boolean)',
+    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)',
+    '_round_robin_candidates(queue,integer,boolean)',
+    '_routes(text)',
+    '_routines()',
+    '_run_maintenance(bigint,boolean,boolean)',
+    '_run_maintenance_steps(bigint,boolean,boolean)',
+    '_run_of_group(queue,text,timestamp with time zone,integer)',
+    '_run_time(timestamp with time zone,interval,timestamp with time zone)',
+    '_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)',
+    '_sample_queues()',
+    '_scan_candidates(queue,integer,boolean,integer)',
+    '_scan_dead_letters(bigint,integer)',
+    '_scan_in_order(queue,integer,boolean,integer,boolean)',
+    '_scan_jobs(jsonb,bigint[],bigint,integer,text[])',
+    '_scan_lanes(queue,integer,boolean,integer,boolean)',
+    '_scan_round_robin(queue,integer,boolean,boolean)',
+    '_scan_substates(bigint[],integer,boolean)',
+    '_schedule_dead_purges(bigint[])',
+    '_schedule_edited()',
+    '_schedule_findings()',
+    '_schedule_from_json(jsonb)',
+    '_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)',
+    '_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])',
+    '_schema_comment()',
+    '_schema_functions()',
+    '_schema_relations()',
+    '_search_payload_index(text,jsonb,integer)',
+    '_search_state_index(jsonb,integer)',
+    '_seconds(double precision)',
+    '_seek_places(queue,bigint)',
+    '_seen_alive(bigint[])',
+    '_select_for_round(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_queues_to_sweep(integer)',
+    '_serves_queue(text[],text)',
+    '_set_budget(jsonb)',
+    '_set_deferred_link_flags(bigint[])',
+    '_set_deferred_maintenance(boolean)',
+    '_set_import_lines_read(bigint)',
+    '_set_initial_state(bigint[],jsonb)',
+    '_set_keep_done(bigint[],bigint[],interval[],text[])',
+    '_set_locks_left(integer)',
+    '_set_next_maintenance(bigint,double precision)',
+    '_set_queue_options(bigint,jsonb,text[])',
+    '_set_registered_lanes(text)',
+    '_set_run_time(job,timestamp with time zone)',
+    '_set_started(bigint,boolean)',
+    '_set_suspect_threshold(integer)',
+    '_set_sweep_position(bigint,boolean)',
+    '_set_tree_node(text)',
+    '_setting_hint(text)',
+    '_setting_name(text)',
+    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
+    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])',
+    '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
+    '_settled(bigint,timestamp with time zone)',
+    '_sharing_declaration()',
+    '_side_rows_are_swept(timestamp with time zone)',
+    '_side_rows_flag(jsonb)',
+    '_skip_stored_jobs()',
+    '_skipping_schedules(timestamp with time zone)',
+    '_slice_size()',
+    '_slot(timestamp with time zone)',
+    '_slot_holders(bigint,text,timestamp with time zone)',
+    '_slot_item(bigint,text)',
+    '_slot_key(bigint,timestamp with time zone)',
+    '_snapshot_findings()',
+    '_sort_batch(bigint[])',
+    '_spend_budget(text,bigint,bigint)',
+    '_spend_bytes(jsonb,jsonb)',
+    '_spend_locks(integer)',
+    '_spread_clock(timestamp with time zone,integer)',
+    '_stall_findings()',
+    '_stands_still(bigint,timestamp with time zone)',
+    '_start_custom_lease(interval,bigint,bigint,timestamp with time zone)',
+    '_start_dead_retention(bigint[])',
+    '_start_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_start_epoch(bigint,bigint)',
+    '_start_follow_up(job,text,text,bigint)',
+    '_start_of_done(done_job)',
+    '_state(bigint)',
+    '_state_names()',
+    '_step_failure_value(step_failure)',
+    '_step_findings(bigint[])',
+    '_steps_digest(bigint)',
+    '_still_matching(jsonb,bigint[])',
+    '_storage_classes(boolean)',
+    '_storage_findings()',
+    '_store_failure_hook(bigint[],jsonb)',
+    '_store_job_options(bigint[],jsonb)',
+    '_store_keep_dead(bigint[],interval)',
+    '_store_run_limit(bigint[],interval)',
+    '_store_side_options(bigint[],jsonb)',
+    '_stored_by_task(bigint,text,integer)',
+    '_stored_job(bigint,timestamp with time zone)',
+    '_subscribers(text)',
+    '_substate(bigint,timestamp with time zone)',
+    '_substate_names()',
+    '_subtree_ids(bigint[])',
+    '_successor(bigint)',
+    '_sum_of_delays(text,double precision,double precision,double precision,double precision)',
+    '_supersede(bigint)',
+    '_surplus(bigint[],integer)',
+    '_suspect_delay(interval)',
+    '_suspect_threshold()',
+    '_suspend_job(bigint)',
+    '_sweep_attempt_starts(integer)',
+    '_sweep_batch(bigint,integer)',
+    '_sweep_bounds(bigint,timestamp with time zone)',
+    '_sweep_crash_counts(integer)',
+    '_sweep_dropped_queue(bigint,integer)',
+    '_sweep_errors(integer)',
+    '_sweep_external_ids(integer)',
+    '_sweep_failure_hooks(integer)',
+    '_sweep_follow_ups(integer)',
+    '_sweep_group_limits(integer)',
+    '_sweep_history()',
+    '_sweep_is_done(bigint,double precision)',
+    '_sweep_job_retentions(integer)',
+    '_sweep_keys(bigint,integer,boolean)',
+    '_sweep_lane(bigint,integer,boolean)',
+    '_sweep_lanes(bigint,integer,boolean)',
+    '_sweep_locks_tried()',
+    '_sweep_position()',
+    '_sweep_queue(bigint,integer,boolean)',
+    '_sweep_queues(bigint[],integer)',
+    '_sweep_retry_states(integer)',
+    '_sweep_run_limits(integer)',
+    '_sweep_second(double precision)',
+    '_sweep_side_rows(integer)',
+    '_sweep_step_failures(integer)',
+    '_sweep_steps(integer)',
+    '_sweep_stopping_leases(integer)',
+    '_sweep_suspects(integer)',
+    '_sweep_whole_queue(bigint,integer)',
+    '_sync_access_grants()',
+    '_tail(bigint,timestamp with time zone)',
+    '_take_death_counts(text)',
+    '_take_dedup_key(queue,job_request)',
+    '_take_free_key(bigint,text)',
+    '_take_job_keys(queue,job_request)',
+    '_take_key(bigint,text,boolean,boolean)',
+    '_take_keys(bigint,text[],boolean,boolean)',
+    '_take_new_external_id(bigint,text)',
+    '_task_of(job,boolean)',
+    '_tended(bigint)',
+    '_throttle_key(bigint)',
+    '_throttled(queue)',
+    '_tick_after_change(schedule,schedule,timestamp with time zone)',
+    '_tick_headers(jsonb,text,timestamp with time zone)',
+    '_tie_up(loose_end[],boolean)',
+    '_time_bucket(timestamp with time zone)',
+    '_time_to_resume(job,timestamp with time zone)',
+    '_timeline()',
+    '_to_record(text,text,jsonb)',
+    '_tombstone()',
+    '_too_large(bigint[],jsonb[])',
+    '_tracked_task(jsonb)',
+    '_transfer_key(bigint,text,bigint)',
+    '_tree_node()',
+    '_tree_nodes(jsonb,integer,integer)',
+    '_trim_to_bytes(tid[],bigint)',
+    '_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)',
+    '_try_lock_jobs(bigint[])',
+    '_try_lock_queue_table()',
+    '_try_lock_ready(tid[],integer,timestamp with time zone)',
+    '_try_share_limits(bigint)',
+    '_try_sweep_lock(bigint,double precision)',
+    '_turn_holds_slot()',
+    '_turn_parked_dependency()',
+    '_turn_parked_group()',
+    '_turn_queued()',
+    '_turn_unparked()',
+    '_unambiguous_pattern(text,integer)',
+    '_unblock_dead_jobs(bigint,integer)',
+    '_undo_wait_times(job[],timestamp with time zone)',
+    '_unlink(job[],text,bigint[],jsonb[])',
+    '_unmarked()',
+    '_unpark_batch()',
+    '_unpark_deferred_dependents(bigint,integer)',
+    '_unpark_dependents(bigint[])',
+    '_unpark_failed_in(bigint,bigint)',
+    '_unpark_for_claim(bigint)',
+    '_unpark_group_jobs(loose_end[])',
+    '_unpark_waiting_jobs(bigint[],bigint[],integer)',
+    '_unrecorded_capabilities()',
+    '_unwrap_dead_letter(bigint,bigint[])',
+    '_utc_offset_change(text,timestamp with time zone,timestamp with time zone)',
+    '_version_timeout(bigint)',
+    '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
+    '_waiting_groups(bigint,timestamp with time zone)',
+    '_waiting_parent_findings()',
+    '_waits_without_deadline(bigint,timestamp with time zone)',
+    '_wake(bigint)',
+    '_wake_groups(queue,text)',
+    '_wake_job(bigint)',
+    '_wake_postponed_jobs(bigint,text,timestamp with time zone)',
+    '_wake_queues(bigint[])',
+    '_wal_timeline()',
+    '_walk(queue,integer,boolean,integer)',
+    '_warn_of_capped_delay(queue,interval,interval)',
+    '_warn_of_dead_letters(bigint)',
+    '_warn_of_failed_dependency(bigint)',
+    '_warn_of_follow_up_queue(text,text)',
+    '_warn_of_months(text,interval,text)',
+    '_warn_of_repeated_work(bigint[])',
+    '_was_claimed(bigint)',
+    '_was_claimed_since(queue,timestamp with time zone)',
+    '_watermark(bigint)',
+    '_whole_trees(bigint[])',
+    '_withdraw(bigint)',
+    '_within_lock_share(text,integer,integer)',
+    '_without_causes(text)',
+    '_without_keys(jsonb,text[])',
+    '_without_obstacles(bigint[],bigint[])',
+    '_worker_findings()',
+    '_written_by_this_xact(xid)',
+    '_yields_external_ids(bigint,bigint[])',
+    'ack(bigint,bigint,jsonb)',
+    'ack_and_keep(bigint,bigint,interval,jsonb)',
+    'ack_many(bigint[],bigint[],jsonb[])',
+    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)',
+    'announce_stop(bigint[],bigint[])',
+    'begin_step(bigint,bigint)',
+    'blocked_groups()',
+    'cancel(bigint,boolean)',
+    'cancel_tree(bigint)',
+    'change_jobs(text,jsonb,text,integer,boolean,boolean)',
+    'child_counts(bigint[])',
+    'child_results(bigint)',
+    'claim(text,text,integer,interval)',
+    'claim_delay_ms(text,integer)',
+    'claim_group(text,text,integer,interval)',
+    'count_dead_by_error(text,integer)',
+    'count_dead_letters(text,integer)',
+    'count_jobs(text,text)',
+    'count_matching(jsonb,integer)',
+    'count_matching_by_error(jsonb,integer)',
+    'count_retrying_by_error(jsonb,integer)',
+    'count_substates(text,integer)',
+    'crashing_jobs()',
+    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)',
+    'dead_letter(bigint,bigint,text)',
+    'dead_letter_job(bigint,text)',
+    'dead_letter_many(bigint[],bigint[],text[])',
+    'declare_schedules(text,jsonb[],text[],boolean,boolean)',
+    'deliver_outbox(text,jsonb[],interval)',
+    'discard_dead(bigint[],text,integer)',
+    'discard_done(bigint)',
+    'doctor()',
+    'drop_queue(text,boolean)',
+    'enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
+    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    'enqueue_outbox(text,text,jsonb,jsonb,jsonb)',
+    'enqueue_tree(jsonb,integer,integer)',
+    'estimate_jobs(boolean)',
+    'explain_job(bigint)',
+    'explain_signal(bigint,text)',
+    'export_jobs(text[],jsonb)',
+    'fail_step(bigint,bigint,text,integer,text,text,jsonb,text)',
+    'find_jobs(jsonb,bigint,integer)',
+    'get_external_ids(bigint)',
+    'get_job(bigint)',
+    'get_job_by_external_id(text,text)',
+    'get_job_errors(bigint)',
+    'get_job_options(bigint)',
+    'get_keep_dead(bigint)',
+    'get_progress(bigint)',
+    'get_result(bigint)',
+    'get_retry_state(bigint)',
+    'get_started_at(bigint)',
+    'get_step_failures(bigint)',
+    'get_steps(bigint)',
+    'get_waits(bigint)',
+    'grant_access(name,text)',
+    'heartbeat(bigint,bigint,interval,jsonb)',
+    'heartbeat_many(bigint[],bigint[],interval[],jsonb[])',
+    'import_jobs(text[],jsonb)',
+    'job_links(bigint,integer)',
+    'job_moved_to(bigint)',
+    'largest_groups(text,integer,integer)',
+    'list_jobs(text,text,text,jsonb,bigint,integer)',
+    'list_workers(text)',
+    'min_client_version()',
+    'next_run_at(text)',
+    'next_runs(text,interval,text,integer,timestamp with time zone)',
+    'pause_children(bigint)',
+    'pause_group(text,text,timestamp with time zone,interval)',
+    'pause_queue(text)',
+    'pause_queue_until(text,timestamp with time zone,interval)',
+    'pause_schedule(text)',
+    'poll_queues(text[])',
+    'poll_queues_expecting_commits(text[])',
+    'pop(text,integer)',
+    'promote(bigint)',
+    'publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
+    'purge_queue(text)',
+    'queue_metrics()',
+    'queue_series(text,interval,interval)',
+    'queue_stats(text,integer)',
+    'raise_epoch(bigint)',
+    'redrive(bigint[],text,integer,boolean)',
+    'redrive_queue(text,integer,boolean)',
+    'release(bigint,bigint,interval)',
+    'release_dedup_key(text,text)',
+    'release_many(bigint[],bigint[],interval[])',
+    'reopen_step(bigint,text)',
+    'repair()',
+    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)',
+    'reprioritize(bigint,integer)',
+    'require_lease(bigint,bigint)',
+    'rerun_for_children(bigint,bigint,bigint,bigint[])',
+    'reschedule(bigint,timestamp with time zone,interval)',
+    'reserve_sweep(interval)',
+    'restart_attempts(bigint,bigint)',
+    'restore_job(bigint)',
+    'resume(bigint)',
+    'resume_children(bigint)',
+    'resume_group(text,text)',
+    'resume_queue(text)',
+    'resume_schedule(text)',
+    'retry(bigint,bigint,text,interval)',
+    'retry_many(bigint[],bigint[],text[],interval[])',
+    'retry_window(text)',
+    'revoke_access(name,text)',
+    'run_schedule(text)',
+    'save_retry_state(bigint,bigint,integer,jsonb,text)',
+    'save_step(bigint,bigint,text,jsonb)',
+    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
+    'schema_version()',
+    'set_group_limits(text,text,integer,integer,interval)',
+    'set_remote_subscriptions(integer,text[])',
+    'set_shard(integer)',
+    'set_storage(text)',
+    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
+    'shard_number()',
+    'signal(bigint,text,jsonb)',
+    'signal_by_external_id(text,text,text,jsonb)',
+    'stall_metrics()',
+    'subscribe(text,text)',
+    'suspend(bigint)',
+    'sweep(integer)',
+    'sweep_queue(text,integer)',
+    'task_stats(text,interval,integer)',
+    'test_routing(text)',
+    'unblock_group(text,text)',
+    'unlimited()',
+    'unschedule(text)',
+    'unsubscribe(text,text)',
+    'wait_begin(text)',
+    'wait_end(text)',
+    'wait_for(bigint,bigint,text,interval,text)',
+    'wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)',
+    'wait_for_children(bigint,bigint,text)']);
+  return query select 'relation', unnest(array[
+    'access_grant',
+    'alembic_version',
+    'all_jobs',
+    'attempt_start',
+    'claimed_job',
+    'crash_count',
+    'custom_lease',
+    'dead_job',
+    'dead_jobs',
+    'dead_purge',
+    'dead_scan',
+    'death_count',
+    'dedup',
+    'dedup_keys',
+    'done_job',
+    'done_job_expiring',
+    'done_job_forever',
+    'done_job_legacy',
+    'done_job_permanent',
+    'done_jobs',
+    'epoch',
+    'failure_hook',
+    'follow_up',
+    'given_retry_limit',
+    'group_cursor',
+    'group_setting',
+    'group_settings',
+    'group_state',
+    'group_sweep',
+    'group_throttle',
+    'import_id',
+    'import_line',
+    'job',
+    'job_count',
+    'job_error',
+    'job_errors',
+    'job_external_id',
+    'job_id_seq',
+    'job_link',
+    'job_request',
+    'job_retention',
+    'job_step',
+    'job_wait',
+    'jobs',
+    'lane',
+    'last_sweep',
+    'link',
+    'loose_end',
+    'lost_ids',
+    'mark',
+    'mark_seq_seq',
+    'moved_jobs',
+    'passed_over',
+    'passed_producer',
+    'postponed_job',
+    'pruned_pause',
+    'queue',
+    'queue_id_seq',
+    'queue_minute',
+    'queue_option',
+    'queue_options',
+    'queue_pause',
+    'queue_state',
+    'queue_version_seq',
+    'queues',
+    'remote_subscription',
+    'remote_subscriptions',
+    'replacement',
+    'replacement_seq_seq',
+    'retry_state',
+    'routine',
+    'run_limit',
+    'schedule',
+    'schedule_declaration',
+    'schedule_option',
+    'schedule_options',
+    'schedule_owner',
+    'schedules',
+    'starts_known_from',
+    'step_failure',
+    'stopping_lease',
+    'subscription',
+    'subscriptions',
+    'substate_count',
+    'suspect',
+    'sweep_cursor',
+    'task_minute',
+    'task_state',
+    'throttle',
+    'throttle_seq_seq',
+    'timeline',
+    'worker_report',
+    'workers']);
+end
+$$;
+
+create or replace function _ended_transactions()
+returns bigint
+language sql
+stable
+return pg_snapshot_xmax(pg_current_snapshot())::text::bigint;
+
+create or replace function _latest_failures(id bigint, n integer)
+returns table (number bigint, failed_at timestamptz)
+language sql
+stable
+as $$
+  select e.number, e.failed_at from job_error e
+  where e.job_id = id
+    and not exists (
+      select from stopped_attempt s where s.job_id = e.job_id and s.number = e.number offset 0)
+  order by e.number desc
+  limit n
+$$;
+
+create or replace function _mean_failed_seconds(m task_minute)
+returns double precision
+language sql
+immutable
+return (m.run_seconds - greatest(m.runs - m.failed, 0) * m.max_run_seconds) / nullif(m.failed, 0);
+
+create or replace function _notify_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  samples constant integer := 20;
+  pause constant interval := interval '100 ms';
+  min_waiters constant integer := 2;
+  max_low_samples constant integer := 2;
+  timeout_margin constant interval := interval '500 ms';
+
+  deadline constant timestamptz := statement_timestamp() - timeout_margin
+    + nullif(current_setting('statement_timeout')::interval, interval '0');
+  waiters integer;
+  total integer := 0;
+  low_samples integer := 0;
+begin
+  -- A router calls its shards in turn, so their pauses would add up and exceed its own timeout.
+  if current_setting('application_name') = 'pgq-router' or _notify_waiters() < min_waiters then
+    return;
+  end if;
+
+  for remaining in reverse samples..1 loop
+    -- A timeout would lose the other findings too.
+    if clock_timestamp() + remaining * pause > deadline then
+      return;
+    end if;
+    perform pg_sleep_for(pause);
+    waiters := _notify_waiters();
+    total := total + waiters;
+    low_samples := low_samples + (waiters < min_waiters)::integer;
+    if low_samples > max_low_samples then
+      return;
+    end if;
+  end loop;
+
+  return query
+  select 'warning', 'commits wait for NOTIFY', 'server',
+    format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
+      round(total::numeric / samples), round(extract(epoch from samples * pause))),
+    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
+      'Python workers to 0.10 or later, or call wait_advice in your own consumers, or set '
+      'notify => false on their queues. Also look for a frozen worker, other programs that send '
+      'NOTIFY, and an absent synchronous standby.';
+end
+$$;
+
+create or replace function _notify_waiters()
+returns integer
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return (
+    select count(*)::integer from pg_catalog.pg_locks l
+    where l.locktype = 'object'
+      and l.classid = 'pg_catalog.pg_database'::regclass
+      and l.objid = 0
+      and not l.granted);
+exception when insufficient_privilege then
+  -- An administrator has revoked the access to pg_locks.
+  return 0;
+end
+$$;
+
+create or replace function _polling_period_end(clock timestamptz)
+returns timestamptz
+language sql
+stable
+return date_bin('30 s', clock, 'epoch') + interval '30 s';
+
+create or replace function _polling_lock_key(clock timestamptz)
+returns bigint
+language sql
+stable
+return hashfloat8extended(
+  date_part('epoch', _polling_period_end(clock)), 'worker_report'::regclass::bigint);
+
+create or replace function _set_advice_state(state jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('advice'), state::text, false);
+
+create or replace function _sweep_stopped_attempts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopped_attempt s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopped_attempt s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopped_attempt e
+    where e.ctid = any (examined) and not exists (select from job j where j.id = e.job_id offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+create or replace function wait_advice()
+returns table (poll_ms integer, valid_ms integer)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  -- Times are in seconds, and rates in transactions per second.
+  sample_pause constant numeric := 0.05;
+  polling_pause constant numeric := 0.5;
+  quiet_pause constant numeric := 1.0;
+  max_total_wait constant numeric := 1.0;
+  idle_rate constant numeric := 10.0;
+  waiters_after_polling constant integer := 4;
+
+  clock constant timestamptz := _now();
+  asked_at constant numeric := extract(epoch from clock);
+  polling_key constant bigint := _polling_lock_key(clock);
+  state record;
+  rate numeric;
+  waiters integer;
+  has_just_polled boolean;
+  should_poll boolean;
+  pause numeric;
+begin
+  select * into state from _advice_state();
+  rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  -- 1. End the polling that this session has begun.
+  if state.held_key <> polling_key
+    or (asked_at >= state.counted_at + polling_pause
+      and state.held_key is not null
+      -- Commits that stalled have left a contended_rate of zero.
+      and rate < greatest(state.contended_rate / 2, idle_rate))
+  then
+    perform pg_advisory_unlock(state.held_key);
+    state.held_key := null;
+    state.contended_rate := null;
+  end if;
+  should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
+
+  -- 2. Look for contention.
+  if not should_poll then
+    waiters := _notify_waiters();
+    if (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true then
+      state.sampled_since := asked_at;
+      state.waited := null;
+    end if;
+    has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
+    state.waited := case
+      when waiters = 0 then null
+      -- One sample does not show that the wait lasts.
+      when state.waited is null then 0
+      else state.waited + waiters * least(asked_at - state.asked_at, sample_pause) end;
+
+    -- Just after polling, the load has probably continued, so one sample is enough.
+    if state.waited >= max_total_wait or (has_just_polled and waiters >= waiters_after_polling) then
+      should_poll := true;
+      if pg_try_advisory_lock(polling_key) then
+        state.held_key := polling_key;
+        state.contended_rate := rate;
+      end if;
+    end if;
+  end if;
+
+  -- 3. Answer.
+  if should_poll then
+    poll_ms := 10;
+    pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
+    state.polled_until := asked_at + pause;
+    state.sampled_since := state.polled_until;
+    state.waited := null;
+  else
+    pause := case
+      when has_just_polled then 0.01
+      when waiters > 0 then sample_pause
+      -- Notifications that have just begun may be the start of a flood, so the pause grows slowly.
+      else least(greatest(asked_at - state.sampled_since, sample_pause), quiet_pause) end;
+  end if;
+  valid_ms := ceil(1000 * pause)::integer;
+
+  -- 4. Begin a new measurement of the rate at the first waiters, and after each polling_pause of
+  -- polling. Just after polling, the old one continues, because a single sample gives no rate.
+  if (state.waited = 0 and has_just_polled is not true)
+    or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
+  then
+    state.counted_at := asked_at;
+    state.counted := _ended_transactions();
+  end if;
+  state.asked_at := asked_at;
+  perform _set_advice_state(to_jsonb(state));
+  return next;
 end
 $$;
 
@@ -37389,7 +37671,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0009
+  -- 0010
 $comment$;
 
 comment on function shard_number is $comment$
@@ -37834,6 +38116,9 @@ long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, index
 functions and privileges of the installation. It also reports transactions that the owner of the
 schema cannot see. Later versions may add findings.
 
+If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
+seconds.
+
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
 $comment$;
@@ -38145,7 +38430,8 @@ Registers the session as an idle consumer, so that producers of a queue send not
 
 Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
-`wait_end`. A rollback does not undo the registration.
+`wait_end`. A rollback does not undo the registration. Follow `wait_advice`, or the notifications
+can slow the commits of producers.
 
 The session's own enqueue does not notify it; that of another session does. A job that is due in
 more than a minute sends no notification. The payload is empty if the job is probably ready, `later`
@@ -40459,7 +40745,7 @@ comment on function _reader_findings is 'Private: returns a finding of doctor fo
 
 comment on function _record_passed_producers is 'Private: records the open producers of a lane that registered between `since` and `until`. The caller has moved the head to `until` or beyond.';
 
-comment on function _record_stopped_attempts is 'Private: passes the count of crashes and the state as a suspect on to the next attempt of jobs whose leases have expired after announce_stop.';
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired after announce_stop, and passes the count of crashes and the state as a suspect on to their next attempts.';
 
 comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
 
@@ -40611,13 +40897,62 @@ comment on function _missing_schedules is 'Private: returns the pruned schedules
 
 comment on function _slowly_failing_jobs is 'Private: returns the running and retrying jobs that keep failing after long attempts. run_time is that of the last failed attempt, and duration is the time since the first.';
 
+comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
+comment on function _early_objects is 'Private: returns the part of _own_objects that the releases up to 0008 install.';
+
+comment on function _ended_transactions is 'Private: returns a number that grows by about one for each writing transaction that ends on the server.';
+
+comment on function _latest_failures is 'Private: returns the last n entries of a job''s error history, without the attempts that were killed after announce_stop.';
+
+comment on function _mean_failed_seconds is 'Private: returns the lowest possible mean time of a minute''s failed runs, or null if none failed. It assumes that every other run took as long as the longest one.';
+
+comment on function _notify_findings is 'Private: returns doctor''s finding about sessions that keep waiting for the lock of NOTIFY.';
+
+comment on function _notify_waiters is 'Private: returns the number of sessions, in all databases, that wait for the lock of NOTIFY.';
+
+comment on function _polling_lock_key is 'Private: returns the key of the advisory lock with which one consumer asks all consumers of the installation to poll.';
+
+comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
+
+comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+
+comment on function _sweep_stopped_attempts is 'Private: checks the first n rows of stopped_attempt and deletes those whose jobs have ended. It returns whether more may be left.';
+
+comment on function wait_advice is $comment$
+Returns whether an idle consumer should poll instead of listening, so that producers need not wait.
+
+Transactions that notify commit one at a time. This function advises all consumers to poll when
+sessions keep waiting for each other in this way. Call it after a notification, unless less than
+`valid_ms` milliseconds have passed since the previous answer.
+
+* If `poll_ms` is null, wait for notifications as usual. Call `wait_begin` unless it is in effect.
+* Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
+  after an empty claim. Ask again after `valid_ms`, even without a notification.
+
+The function compares the calls of a session, and can keep an advisory lock between them. Call it
+on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
+keeps its notifications.
+
+Example:
+  select poll_ms from pgq_sql.wait_advice();
+  -- null
+$comment$;
+
+comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+
+comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
+
+comment on column stopped_attempt.number is
+  'Position in the error history. The entry may have been removed since.';
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0009');
+insert into alembic_version (version_num) values ('0010');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -40629,7 +40964,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0009' then
+elsif replace(installed, 'base', '0000') < '0010' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
