@@ -137,6 +137,24 @@ def test_the_worker_listens_again_when_a_downgrade_drops_the_function(conn, cont
     assert messages(caplog.records, logging.WARNING) == []
 
 
+def test_the_worker_asks_after_an_upgrade_without_waiting_for_a_report(client, conn, monkeypatch):
+    set_timings(monkeypatch, first_report=NEVER)
+    monkeypatch.setattr(_contention, "SILENCE", NEVER)
+    inject(conn, redefine("wait_advice", "return query select 10, 20;"))
+    conn.execute("alter function pgq_sql.wait_advice rename to not_installed")
+    client.pause_queue("q")
+
+    def polls_after_a_notification():
+        client.enqueue("q")
+        return scalar(conn, WATCHED) == []
+
+    with running(Worker(client, {"q": Record()}, sweep_interval=None)):
+        wait_until_watched(conn, ["q"])
+        assert not any(polls_after_a_notification() for _ in range(3))
+        conn.execute("alter function pgq_sql.not_installed rename to wait_advice")
+        wait_until(polls_after_a_notification, WAIT_TIMEOUT)
+
+
 def test_only_frequent_notifications_cause_a_call():
     contention = Contention()
     for now in (0, 2, 4):

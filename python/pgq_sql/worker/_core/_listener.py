@@ -26,9 +26,10 @@ from .._runtime._log import log
 from .._runtime._outage import MAX_CAUSES, UNREACHABLE, backoff, one_line
 from ._access import DatabaseAccess
 from ._contention import Contention
-from ._features import Feature
+from ._features import Feature, Features
 from ._idle_locks import IdleLocks, UnknownLocks
 from ._poll_policy import NOTIFIED, NOTIFIED_OF_BLOCKED, NOTIFIED_OF_LATER, Reason
+from ._session import OwnSession
 
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
@@ -311,7 +312,7 @@ class _Listening:
         self._set_polled(self._contention.polled)
 
     def _ask_advice(self) -> tuple[int | None, int]:
-        if Feature.WAIT_ADVICE in self._access.features:
+        if self._has_wait_advice():
             try:
                 with self._call_timeout(), read_committed(self._conn):
                     return self._access.client.wait_advice(conn=self._conn)
@@ -320,6 +321,15 @@ class _Listening:
                 with self._access.session() as session:
                     self._access.features.refresh(session)
         return KEEP_LISTENING
+
+    def _has_wait_advice(self) -> bool:
+        if Feature.WAIT_ADVICE in self._access.features:
+            return True
+        # The worker notices an upgrade only at its next report, and producers would wait until
+        # then. The result is not shared, because the listener can have another role.
+        with self._call_timeout() as call:
+            session = OwnSession(self._access.database, self._conn, call)
+            return Feature.WAIT_ADVICE in Features(self._access.client.schema).refresh(session)
 
     def _set_polled(self, queues: frozenset[str]) -> None:
         if queues != self._polled:
