@@ -3,6 +3,7 @@
 The tests in docs/ and django_app/ run the earlier versions of the pages and examples that remain.
 """
 
+import os
 import re
 import secrets
 import signal
@@ -144,7 +145,9 @@ def test_examples_run_on_their_own_release(runner, release, test):
     if not modules.is_symlink():
         modules.symlink_to(ROOT / "examples/node/node_modules")
     # With PGQ_DSN, those tests use the running server.
-    python = ("env", f"PGQ_DSN={runner.server_dsn}", runner.installation.python)
+    dsn = f"PGQ_DSN={runner.server_dsn}"
+    browser = f"PGQ_TEST_CHROMIUM={os.environ.get('PGQ_TEST_CHROMIUM', '')}"
+    python = ("env", dsn, browser, runner.installation.python)
 
     output = runner.call(*python, "-m", "pytest", "-q", f"{source}/tests/python/{test}")
 
