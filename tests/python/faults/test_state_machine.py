@@ -7,6 +7,12 @@ from harness.oracles.state_machine import play, play_kind
 from harness.races.interleaving import staged
 from support.schema.injection import inject, redefine, replace_at, trigger, wrap
 
+
+def ignore_leases(conn):
+    # A watermark hides leased jobs at varying times, and Hypothesis must be able to repeat a run.
+    inject(conn, replace_at("claim lease check", ""), redefine("_watermark", "return;"))
+
+
 FAULTS = {
     "ack ignores the token": wrap(
         "ack", before="$2 := coalesce((select j.token from job j where j.id = $1), $2);"
@@ -20,7 +26,7 @@ FAULTS = {
     "a replay forgets the id": redefine("_replayed_id", "return null;"),
 }
 CLAIM_FAULTS = {
-    "the plain claim ignores leases": ("plain", replace_at("claim lease check", "")),
+    "the plain claim ignores leases": ("plain", ignore_leases),
     "dependencies are not evaluated": (
         "dependencies and run limit",
         redefine("_evaluate_deps", "return 0;"),
