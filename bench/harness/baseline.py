@@ -15,6 +15,7 @@ COMMITS = {
     "0007": "00b99c3a",
     "0008": "a9157903",
     "0009": "f4e81225",
+    "0010": "555fe283",
 }
 """The commit of the package that introduced each frozen schema release."""
 
