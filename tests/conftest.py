@@ -59,6 +59,7 @@ def pytest_addoption(parser):
 
 @pytest.hookimpl(trylast=True)  # after pytest has chosen the colours of its own report
 def pytest_configure(config):
+    config.addinivalue_line("markers", "before_release: slow, and required before each release")
     # A shell starts background jobs with SIGINT ignored, and subprocesses would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)

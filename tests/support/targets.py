@@ -156,7 +156,8 @@ def slow_cases(items):
     for item in items:
         if item.get_closest_marker("slow"):
             continue
-        if _runner(item) == "loop in processes" and not may_include("python", item.path):
+        no_target = _runner(item) == "loop in processes" and not may_include("python", item.path)
+        if no_target or item.get_closest_marker("before_release"):
             yield item
         elif sample := item.get_closest_marker("sample"):
             test = item.nodeid.partition("[")[0]

@@ -13,7 +13,7 @@ from pgq_sql._schema._versions import PACKAGE
 from pgq_sql._sql_interface._catalog import OPTIONS
 from support.commands.cli import pgq
 from support.install.install_methods import NEWEST
-from support.install.upgrade import OLDER
+from support.install.upgrade import OLDER, oldest_and_previous_in_ci
 
 NEXT = f"{int(NEWEST) + 1:04}"
 
@@ -37,7 +37,7 @@ def newer(database, conn):
     return database
 
 
-@pytest.fixture(params=[*OLDER, NEXT])
+@pytest.fixture(params=[*oldest_and_previous_in_ci(), NEXT])
 def release(request):
     return request.param
 
@@ -80,7 +80,7 @@ def test_commands_succeed(supported):
         pgq(supported, *command.split())
 
 
-@pytest.mark.parametrize("release", OLDER[1:])
+@pytest.mark.parametrize("release", oldest_and_previous_in_ci(OLDER[1:]))
 def test_features_of_0002_do_not_need_the_newest_schema(supported):
     with Client(supported) as client:
         client.create_queue("q", max_run_time=timedelta(minutes=1))

@@ -24,7 +24,6 @@ from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine, wrap
 
-CONSUMERS = {"node": "examples/node", "go": "examples/go"}
 NODE_MODULES = ROOT / "examples/node/node_modules"
 GO_DRIVER = Path("/usr/share/gocode/src/github.com/lib/pq")
 FOREVER = 600  # seconds; longer than any test
@@ -33,14 +32,19 @@ FOREVER = 600  # seconds; longer than any test
 def earlier_fastapi(path):
     """Return the releases with a plain consumer. test_fastapi_guide.py runs the later examples."""
     differing = versions(f"examples/fastapi/{path}", since="0.2")
-    return [one for one in differing if one != MAIN and SCHEMAS[one] < "0007"]
+    return [one for one in differing if one.id != MAIN and SCHEMAS[one.id] < "0007"]
+
+
+def consumers(name, releases):
+    return [pytest.param((name, one.id), marks=one.marks) for one in releases]
 
 
 @pytest.fixture(
     scope="module",
     params=[
-        *((name, one) for name, path in CONSUMERS.items() for one in versions(path, since="0.2")),
-        *(("fastapi", one) for one in earlier_fastapi("worker.py")),
+        *consumers("node", versions("examples/node", since="0.2")),
+        *consumers("go", versions("examples/go", since="0.2")),
+        *consumers("fastapi", earlier_fastapi("worker.py")),
         ("python", MAIN),
     ],
     ids="-".join,
@@ -60,7 +64,9 @@ def command(request, tmp_path_factory):
         return ["node", source / "worker.js"]
     require(shutil.which("go") and GO_DRIVER.exists(), "install golang-go golang-github-lib-pq-dev")
     build = shutil.copytree(source, tmp_path_factory.mktemp("go") / "source")
-    env = {"GOCACHE": f"{build}.cache", "GOPATH": f"{build}.path", **os.environ, "GOPROXY": "off"}
+    # The versions share the compiled driver.
+    cache = tmp_path_factory.getbasetemp() / "go-cache"
+    env = {"GOCACHE": str(cache), "GOPATH": f"{build}.path", **os.environ, "GOPROXY": "off"}
     for arguments in (["mod", "edit", f"-replace=github.com/lib/pq={GO_DRIVER}"], ["build"]):
         subprocess.run(["go", *arguments], cwd=build, env=env, check=True)
     return [build / "worker"]

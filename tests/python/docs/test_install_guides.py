@@ -13,7 +13,13 @@ import pytest
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, alembic, pgq, run
 from support.install.releases import tree
-from support.install.upgrade import OLDER, PREVIOUS, previous_in_ci, value
+from support.install.upgrade import (
+    OLDER,
+    PREVIOUS,
+    oldest_and_previous_in_ci,
+    previous_in_ci,
+    value,
+)
 from support.pages import code
 from support.postgres import servers
 from support.schema import catalog
@@ -101,7 +107,7 @@ def test_psql_upgrade(old_database, tmp_path):
 
 
 @needs_psql
-@pytest.mark.parametrize("release", OLDER)
+@pytest.mark.parametrize("release", ["0001", "0002", *oldest_and_previous_in_ci(OLDER[2:])])
 def test_psql_upgrade_without_python(old_database, released_files, release):
     _, check, plain = psql_commands()
     if release < "0003":

@@ -166,6 +166,7 @@ def test_a_removal_can_be_repeated(conn):
         assert catalog.leftovers(conn) == {}
 
 
+@pytest.mark.before_release
 def test_the_archive_has_what_the_command_prints_for_every_release(tmp_path):
     run(sys.executable, "tools/build_plain_sql.py", "--archive", tmp_path)
     starts = {"install.sql": "base"} | {f"upgrade_from_{old}.sql": old for old in OLDER}

@@ -18,8 +18,8 @@ from support.install.upgrade import (
     Connection,
     column,
     migrate,
+    oldest_and_previous_in_ci,
     previous_in_ci,
-    release_cases,
     value,
 )
 from support.postgres.servers import Server, install, wait_until
@@ -215,7 +215,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("older", release_cases(*OLDER), indirect=True)
+@pytest.mark.parametrize("older", oldest_and_previous_in_ci(), indirect=True)
 def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
     roles = create_roles(as_role)
     populate(conn)

@@ -82,6 +82,11 @@ def test_ci_runs_every_nth_of_the_cases_that_are_not_slow():
     assert list(targets.slow_cases(items)) == [first[1], first[2], first[4], second[1]]
 
 
+def test_a_case_that_runs_before_a_release_is_slow():
+    marked = case("test[0005]", before_release=[])
+    assert list(targets.slow_cases([case("test[0001]"), marked])) == [marked]
+
+
 def test_a_case_for_the_second_python_is_slow_if_that_target_omits_its_file():
     listed = case("test", "handlers/test_failures.py", "loop in processes")
     omitted = case("test", "handlers/test_outcomes.py", "loop in processes")

@@ -11,7 +11,10 @@ ROUND_TRIPS = 0.01
 """The time that a few statements add to a bound."""
 
 
-@pytest.fixture(autouse=True, params=range(5))
+@pytest.fixture(
+    autouse=True,
+    params=[0, *(pytest.param(n, marks=pytest.mark.before_release) for n in range(1, 5))],
+)
 def seed(request):
     state = random.getstate()
     random.seed(request.param)

@@ -48,22 +48,27 @@ def tree(release):
     return folder
 
 
-def versions(*paths, since):
-    """Return main, and each release from `since` on in which the paths differ from all later ones.
+def versions(path, *, since):
+    """Return test parameters for main, and for each other version of a path from `since` on.
 
-    A release that Git cannot compare is included, so that `tree` reports it.
+    A version has the name of its last release. CI runs those of main, `since` and the previous
+    release. A release that Git cannot compare is included, so that `tree` reports it.
     """
     names = list(SCHEMAS)
     found = [MAIN]
     for release in reversed(names[names.index(since) :]):
-        if not any(_same(release, later, paths) for later in found):
+        if not _same(release, found[-1], path):
             found.append(release)
-    return found
+    in_ci = (MAIN, names[-1], found[-1])
+    return [
+        pytest.param(one, id=one, marks=() if one in in_ci else pytest.mark.before_release)
+        for one in found
+    ]
 
 
-def _same(release, other, paths):
+def _same(release, other, path):
     commits = [COMMITS[SCHEMAS[name]] for name in (release, other) if name != MAIN]
-    command = ["git", "--no-optional-locks", "diff", "--quiet", *commits, "--", *paths]
+    command = ["git", "--no-optional-locks", "diff", "--quiet", *commits, "--", path]
     try:
         return subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0
     except FileNotFoundError:

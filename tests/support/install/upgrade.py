@@ -25,12 +25,17 @@ RETIRED = [key.name for key in _releases.retired(NEWEST) if key.kind == "functio
 """The functions that the newest release has only for running calls of the previous one."""
 
 
-def release_cases(first, *others):
-    """Return test parameters for releases. CI repeats only the first on a second server.
+def oldest_and_previous_in_ci(releases=OLDER):
+    """Return test parameters for releases. Those between the first and the previous one leave CI.
 
-    An upgrade from the oldest release runs the statements of all later ones.
+    An upgrade from the first runs the statements of all later ones, so CI repeats only that case on
+    a second server.
     """
-    return [first, *(pytest.param(release, marks=pytest.mark.one_version) for release in others)]
+    cases = [releases[0]]
+    for release in releases[1:]:
+        marks = [pytest.mark.before_release] if release < PREVIOUS else []
+        cases.append(pytest.param(release, marks=[*marks, pytest.mark.one_version]))
+    return cases
 
 
 def previous_in_ci(releases=OLDER, *, also=None):
