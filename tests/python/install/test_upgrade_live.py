@@ -25,7 +25,6 @@ from support.install.upgrade import (
     installed,
     migrate,
     previous_in_ci,
-    release_cases,
     script,
     value,
 )
@@ -79,7 +78,7 @@ def slow(*values):
     return pytest.param(*values, marks=pytest.mark.slow)
 
 
-@pytest.fixture(params=release_cases(*IN_CI) + [slow(release) for release in IN_LAB])
+@pytest.fixture(params=IN_CI + [slow(release) for release in IN_LAB])
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
