@@ -24,6 +24,7 @@ from support.install.upgrade import (
     column,
     installed,
     migrate,
+    oldest_and_previous_in_ci,
     previous_in_ci,
     script,
     value,
@@ -78,7 +79,7 @@ def slow(*values):
     return pytest.param(*values, marks=pytest.mark.slow)
 
 
-@pytest.fixture(params=IN_CI + [slow(release) for release in IN_LAB])
+@pytest.fixture(params=oldest_and_previous_in_ci(IN_CI) + [slow(release) for release in IN_LAB])
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
