@@ -23,6 +23,7 @@ NAMES = {
     "AsyncPool": "Pool",
     "AsyncPortableConnection": "PortableConnection",
     "async_check_loop_for": "check_loop_for",
+    "async_cooperative": "cooperative",
     "async_default_of": "default_of",
     "async_evaluated": "evaluated",
     "async_joined": "joined",
