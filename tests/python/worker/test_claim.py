@@ -7,20 +7,22 @@ import pytest
 from pgq_sql.worker._job._claim import Claim, Event, State
 
 # One row for each event, and one column for each state. A dot means that nothing changes.
-STATES = "held ack_sent release_sent settling acked released ended"
+STATES = "held acking ack_sent release_sent settling acked released ended"
 TABLE = """
-send_ack       ack_sent      .      ack_sent  ack_sent      .  .  .
-commit_ack     .             acked  .         .             .  .  .
-roll_back_ack  .             held   .         .             .  .  .
-send_wait      release_sent  .      .         release_sent  .  .  .
-begin_wait     .             .      released  .             .  .  .
-skip_wait      .             .      held      .             .  .  .
-renewal_lost   ended         ended  .         .             .  .  .
-renewal_gone   ended         acked  .         .             .  .  .
-settle         settling      .      .         .             .  .  .
-response_lost  ended         ended  released  ended         .  .  .
-response_gone  ended         acked  ended     ended         .  .  .
-end            ended         ended  ended     ended         .  .  .
+begin_ack      acking        .             .      .         .             .  .  .
+send_ack       ack_sent      ack_sent      .      ack_sent  ack_sent      .  .  .
+commit_ack     .             .             acked  .         .             .  .  .
+roll_back_ack  .             .             held   .         .             .  .  .
+skip_ack       .             held          .      .         .             .  .  .
+send_wait      release_sent  release_sent  .      .         release_sent  .  .  .
+begin_wait     .             .             .      released  .             .  .  .
+skip_wait      .             .             .      held      .             .  .  .
+renewal_lost   ended         .             ended  .         .             .  .  .
+renewal_gone   ended         .             acked  .         .             .  .  .
+settle         settling      settling      .      .         .             .  .  .
+response_lost  ended         ended         ended  released  ended         .  .  .
+response_gone  ended         ended         acked  ended     ended         .  .  .
+end            ended         ended         ended  ended     ended         .  .  .
 """
 EXPECTED = {
     (state, event): after
@@ -54,14 +56,14 @@ def test_a_new_claim_is_held():
 
 
 def test_only_a_claim_that_the_database_may_hold_is_renewed_and_settled():
-    held = "held ack_sent release_sent settling"
+    held = "held acking ack_sent release_sent settling"
     assert states_in_which(lambda claim: claim.needs_settlement) == held
     assert states_in_which(lambda claim: claim.should_renew) == held
     assert states_in_which(lambda claim: claim.should_renew, is_final=True) == ""
 
 
 def test_an_expiry_cancels_a_handler_unless_it_has_acked_or_released_its_job():
-    cancelled = "held release_sent settling"
+    cancelled = "held acking release_sent settling"
     assert states_in_which(lambda claim: claim.should_cancel(129.9)) == ""
     assert states_in_which(lambda claim: claim.should_cancel(130)) == cancelled
     assert states_in_which(lambda claim: claim.is_overdue(130)) == ""

@@ -13,7 +13,6 @@ from typing import Protocol
 
 from psycopg.errors import LockNotAvailable
 
-from .._job._claim import Event
 from .._job._held_job import HeldJob, ids_and_tokens
 from .._runtime._failures import new_thread
 from .._runtime._log import log
@@ -187,10 +186,7 @@ class Leases:
         for job, (_, _, outcome, until, observed_at) in zip(jobs, rows, strict=True):
             claim = job._claim
             if until is None:
-                claim.no_renewal_before = math.inf
-                is_gone = outcome == "gone" or claim.is_requeued_by_ack(time.monotonic())
-                event = Event.RENEWAL_GONE if is_gone else Event.RENEWAL_LOST
-                if claim.apply(event) and claim.has_ended:
+                if claim.reject_renewal(outcome, time.monotonic()):
                     lost.append(job)
             else:
                 old_until, old_length = claim.until, claim.length

@@ -33,7 +33,8 @@ async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
         # The end of the job's own transaction acks it, and a second ack would fail.
         job._state.transaction_result = result
     else:
-        await ack_in([job], partial(database.call, conn), result)
+        with job._claim.acking():  # the connection may be in autocommit mode
+            await ack_in([job], partial(database.call, conn), result)
 
 
 async def ack_in(

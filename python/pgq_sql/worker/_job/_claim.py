@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from enum import StrEnum, auto
 
@@ -13,6 +16,8 @@ class State(StrEnum):
 
     HELD = auto()
     """The job waits for its handler, or the handler runs."""
+    ACKING = auto()
+    """The handler awaits the response to an ack that may commit by itself."""
     ACK_SENT = auto()
     """The handler has acked the job in its own transaction, which may have committed."""
     ACKED = auto()
@@ -31,9 +36,11 @@ class Event(StrEnum):
     """What can change the state of a claim."""
 
     # The handler's own ack
+    BEGIN_ACK = auto()
     SEND_ACK = auto()
     COMMIT_ACK = auto()
     ROLL_BACK_ACK = auto()
+    SKIP_ACK = auto()
     # The handler's wait, which it skips if the signal has already arrived
     SEND_WAIT = auto()
     BEGIN_WAIT = auto()
@@ -49,17 +56,26 @@ class Event(StrEnum):
 
 
 # Reading a member from its class is slow in Python 3.11, and the worker does so for each job.
-HELD, ACK_SENT, ACKED, RELEASE_SENT, RELEASED, SETTLING, ENDED = State
+HELD, ACKING, ACK_SENT, ACKED, RELEASE_SENT, RELEASED, SETTLING, ENDED = State
 SETTLE, END = Event.SETTLE, Event.END
 
 _RESPONSES = dict.fromkeys((Event.RESPONSE_LOST, Event.RESPONSE_GONE, END), ENDED)
 
 TRANSITIONS: dict[State, dict[Event, State]] = {
     HELD: {
+        Event.BEGIN_ACK: ACKING,
         Event.SEND_ACK: ACK_SENT,
         Event.SEND_WAIT: RELEASE_SENT,
         Event.RENEWAL_LOST: ENDED,
         Event.RENEWAL_GONE: ENDED,
+        SETTLE: SETTLING,
+        **_RESPONSES,
+    },
+    # Only the response to the ack shows whether the ack itself has caused a rejected renewal.
+    ACKING: {
+        Event.SEND_ACK: ACK_SENT,
+        Event.SKIP_ACK: HELD,
+        Event.SEND_WAIT: RELEASE_SENT,
         SETTLE: SETTLING,
         **_RESPONSES,
     },
@@ -99,6 +115,9 @@ _OPEN = frozenset(state for state, exits in TRANSITIONS.items() if exits)
 _EXPIRING = _OPEN - {ACK_SENT}
 _GONE = Event.RENEWAL_GONE, Event.RESPONSE_GONE
 _OUTCOMES = {ACKED: "acked", RELEASED: "released"}
+
+REPEAT_RENEWAL_AFTER = 0.25
+"""Seconds after which a renewal is repeated that was rejected during the handler's own ack."""
 
 
 class Claim:
@@ -140,6 +159,25 @@ class Claim:
                 return False
             self.state, self.event = state, event
             return True
+
+    @contextmanager
+    def acking(self) -> Iterator[None]:
+        """Enclose an ack that may commit by itself. The block applies `SEND_ACK` if it succeeds."""
+        self.apply(Event.BEGIN_ACK)
+        try:
+            yield
+        finally:
+            if self.state is ACKING:
+                self.apply(Event.SKIP_ACK)
+
+    def reject_renewal(self, outcome: str, now: float) -> bool:
+        """Record that a renewal returned `lost` or `gone`. Return whether that ends the claim."""
+        with _fork.lock:  # the handler must not change the state on which the event depends
+            is_undecided = self.state is ACKING
+            self.no_renewal_before = now + REPEAT_RENEWAL_AFTER if is_undecided else math.inf
+            is_gone = outcome == "gone" or self.is_requeued_by_ack(now)
+            event = Event.RENEWAL_GONE if is_gone else Event.RENEWAL_LOST
+            return self.apply(event) and self.has_ended
 
     def set_lease(self, sent_at: float, observed_at: datetime, until: datetime) -> None:
         """Record the lease that a claim or a renewal returned.

@@ -90,14 +90,15 @@ class Waits(Steps):
         async def call(function: str, arguments: Mapping[str, object]) -> object:
             return await self._calls.call(None, function, **arguments)
 
-        async def send(_: bool) -> bool:
+        async def send(_: bool) -> None:
             if (progress := job._state.progress) is not None:
                 await call("heartbeat_many", ids_and_tokens([job]) | {"progresses": [progress]})
-            return await acked_for_rerun(job, call)
+            with job._claim.acking():
+                if await acked_for_rerun(job, call):
+                    job._claim.apply(Event.SEND_ACK)
+                    job._claim.apply(Event.COMMIT_ACK)
 
-        if await self._calls.retrying(send):
-            job._claim.apply(Event.SEND_ACK)
-            job._claim.apply(Event.COMMIT_ACK)
+        await self._calls.retrying(send)
 
     async def _wait(self, wait: _Wait) -> _Ended:
         """Return how the wait has ended, or raise JobWaiting."""
