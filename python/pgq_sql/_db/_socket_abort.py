@@ -33,7 +33,7 @@ class AbortableConnection:
         with _fork.lock:
             # A duplicate descriptor is not reused for another socket if the connection is closed.
             self._descriptor = socket.dup(conn.fileno())
-            _fork.resettable.add(self)
+            _fork.register(self)
 
     def reset_in_child(self) -> None:
         """Give up the duplicate socket and the ability to abort the parent's connection."""

@@ -14,6 +14,7 @@ from django.utils.connection import ConnectionProxy
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
 from . import _settings
+from ._forks import leave_inherited_sessions
 from ._test_isolation import autocommit_connection
 
 
@@ -57,6 +58,7 @@ class _FromSettings:
 
     def _resolved(self) -> Any:
         """Return an ordinary client for the current settings."""
+        leave_inherited_sessions()
         alias, schema = _settings.alias(), _settings.current().schema
         # The test runner changes this dictionary in place, and sends no signal.
         entry = connections[alias].settings_dict

@@ -60,6 +60,7 @@ class _Outcome:
 
 def shared_loop() -> asyncio.AbstractEventLoop:
     """Return the process's loop, and start a new one if it has none that is open."""
+    _fork.notice()
     with _fork.lock:
         loop = _loops.get(os.getpid())
         if loop is None or loop.is_closed():

@@ -16,6 +16,7 @@ from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
 from ..._db._conninfo import Pool, check_pool, discard, is_null_pool, using_pool
+from ..._db._inherited_pools import has_threads, may_be_inherited
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ..._db._surplus import SurplusCloser
@@ -106,7 +107,7 @@ class OwnConnections:
         self._keep_surplus = keep_surplus
         self._closed = False
         self.reset_in_child()
-        _fork.resettable.add(self)
+        _fork.register(self)
 
     def reset_in_child(self) -> None:
         self._slots = shared(Slots)
@@ -115,9 +116,11 @@ class OwnConnections:
         self._surplus = SurplusCloser(self._idle)
 
     def connection(self) -> AbstractContextManager[Connection[Any]]:
+        _fork.notice()
         return _Loan(self)
 
     def close(self) -> None:
+        _fork.notice()
         self._closed = True
         self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
@@ -127,6 +130,7 @@ class OwnConnections:
 
     def close_now(self) -> None:
         """Close the connections without an event loop."""
+        _fork.notice()
         self._closed = True
         self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
@@ -264,10 +268,13 @@ class PoolConnections:
         self._sessions = sessions
         self._for_handlers = False
         self._in_child: ChildConnections | None = None
-        _fork.resettable.add(self)
+        _fork.register(self)
+        if has_threads(pool):
+            self.reset_in_child()  # a child can create a client for its parent's pool
 
     def for_handlers(self, connect: Connect) -> Source:
         """Return a source for job transactions, which can be closed without affecting this one."""
+        _fork.notice()
         if self._in_child is not None:
             return ChildConnections(self._pool, connect, self._sessions)
         source = PoolConnections(self._pool, connect, self._sessions)
@@ -275,14 +282,16 @@ class PoolConnections:
         return source
 
     def reset_in_child(self) -> None:
-        if self._in_child is None and not self._pool.closed:
+        if self._in_child is None and not self._pool.closed and may_be_inherited(self._pool):
             self._in_child = ChildConnections(self._pool, self._new_connection, self._sessions)
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
-                _fork.connections.update(idle_connections(self._pool))
+                for conn in idle_connections(self._pool):
+                    _fork.detach(conn)
 
     def connection(self, timeout: float | None = None) -> AbstractContextManager[Connection[Any]]:
         """`timeout` replaces that of the pool, unless a wrapper of the pool lacks the argument."""
+        _fork.notice()
         if self._in_child is not None:
             return self._in_child.connection()
         if timeout is not None and "timeout" in signature(self._pool.connection).parameters:

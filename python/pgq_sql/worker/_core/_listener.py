@@ -86,7 +86,7 @@ class Listener:
         # Wake the thread through a socket, which it can select on together with the connection.
         with _fork.lock:
             self._wakeup_reader, self._wakeup_writer = socket.socketpair()
-            _fork.resettable.add(self)
+            _fork.register(self)
         self._wakeup_reader.setblocking(False)
         self._wakeup_writer.setblocking(False)
         access.database.sessions.on_replace.add(self._interrupt)

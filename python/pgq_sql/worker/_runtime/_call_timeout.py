@@ -59,7 +59,7 @@ class CallTimeout:
         self._lock = threading.Lock()
         self._in_child = False
         watchdog.add(self._abort_overdue)
-        _fork.resettable.add(self)
+        _fork.register(self)
 
     def reset_in_child(self) -> None:
         """Stop using the watchdog, whose thread does not exist in a forked child."""
