@@ -132,6 +132,7 @@ def test_a_listed_dead_letter_queue_counts(conn, autoscaler):
 
 
 @pytest.mark.parametrize("pause", ["", PAUSE], ids=["active", "paused"])
+@pytest.mark.alone
 def test_a_larger_backlog_costs_no_more(conn, autoscaler, pause):
     def pages_after_adding(jobs):
         for delay in ("0", "1 h"):

@@ -7,6 +7,7 @@ import psycopg
 import pytest
 
 from support.postgres.sql import scalar
+from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
 
 CLAIM = "select count(*) from claim('q', 'w', 1, '1 day')"
@@ -18,8 +19,7 @@ READS = """select sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint
 @pytest.fixture
 def db(conn):
     """A connection to a database with the queue "q" and a clock that only set_clock moves."""
-    now = "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
-    inject(conn, redefine("_now", now))
+    inject(conn, STOPPED_CLOCK)
     set_clock(conn, 0)
     conn.execute("set search_path = pgq_sql; select create_queue('q')")
     return conn

@@ -3,6 +3,8 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
+from support.postgres.sql import scalar
+from support.schema.cost import STOPPED_CLOCK, buffers
 from support.schema.injection import inject, replace_at
 from support.schema.plans import PlanRecorder, Scan
 
@@ -19,7 +21,13 @@ SWEEP = "select pgq_sql._sweep_keys(id, 1000, false) from pgq_sql.queue where na
 
 @pytest.fixture
 def held(admin, connect):
-    """The administrator's connection, while another session holds a snapshot."""
+    """The administrator's connection with a stopped clock, while another session holds a snapshot.
+
+    The first use of a key in each minute changes its sweep_at. That update is not HOT, so the
+    check of the primary key reads all versions of the row.
+    """
+    inject(admin, STOPPED_CLOCK)
+    admin.execute("set test.seconds = '0 s'")
     admin.execute("select pgq_sql.create_queue('q')")
     reader = connect(autocommit=False)
     reader.execute("set transaction isolation level repeatable read")
@@ -28,28 +36,14 @@ def held(admin, connect):
     reader.rollback()
 
 
-def warm_session(held):
-    """A session whose plans are cached."""
-    session = PlanRecorder(held)
-    for _ in range(7):
-        session.run(THROTTLE.format("0"))
-        session.run(SWEEP)
-    return session
-
-
-def pages(session, query):
-    return session.plans(query)[-1].buffers
-
-
 @pytest.mark.alone
 def test_frequently_reused_key(held):
     held.execute(USE.encode())
-    session = warm_session(held)
 
-    assert pages(session, THROTTLE.format("0")) < PAGES / 4
-    assert session.run(THROTTLE.format("1 hour")) == [("inserted",)]
-    assert pages(session, THROTTLE.format("1 hour")) < PAGES / 4
-    assert session.run(THROTTLE.format("1 hour")) == [("existing",)]
+    assert buffers(held, THROTTLE.format("0"), warm_up=True) < PAGES / 4
+    assert scalar(held, THROTTLE.format("1 hour")) == "inserted"
+    assert buffers(held, THROTTLE.format("1 hour")) < PAGES / 4
+    assert scalar(held, THROTTLE.format("1 hour")) == "existing"
 
 
 @pytest.mark.slow
@@ -57,9 +51,8 @@ def test_frequently_reused_key(held):
 def test_detects_a_scan_from_the_oldest_entry(held):
     inject(held, replace_at("dedup key order", "order by d.key limit 1;"))
     held.execute(USE.encode())
-    session = warm_session(held)
 
-    assert pages(session, THROTTLE.format("0")) > PAGES / 2
+    assert buffers(held, THROTTLE.format("0"), warm_up=True) > PAGES / 2
 
 
 def test_busy_key_keeps_its_row_until_it_is_swept(admin):
@@ -101,17 +94,15 @@ def test_limit_usage_skips_superseded_rows(held):
 
 @pytest.mark.alone
 def test_sweeps_resume_at_the_watermark(held):
-    held.execute(CLOCK.read_bytes())
     held.execute(
         "select count(pgq_sql.enqueue('q', dedup_key => n::text, dedup_for => '1 minute'))"
         " from generate_series(1, %s) n",
         [WINDOWS],
     )
     held.execute("select count(*) from pgq_sql.pop('q', %s)", [WINDOWS])
-    session = warm_session(held)
-    session.run("select set_config('test.ahead', '5 minutes', false)")
+    held.execute("set test.seconds = '300 s'")
 
-    assert [session.run(SWEEP) for _ in range(12)].count([(1000,)]) == WINDOWS // 1000
-    assert pages(session, SWEEP) < PAGES / 4
+    assert [scalar(held, SWEEP) for _ in range(12)].count(1000) == WINDOWS // 1000
+    assert buffers(held, SWEEP) < PAGES / 4
     held.execute("delete from pgq_sql.mark where lane_id < 0")
-    assert pages(session, SWEEP) > PAGES / 2
+    assert buffers(held, SWEEP) > PAGES / 2

@@ -3,7 +3,8 @@
 import pytest
 
 from support.postgres.servers import ROOT
-from support.schema.cost import buffers
+from support.schema.cost import STOPPED_CLOCK, buffers
+from support.schema.injection import inject
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 
@@ -95,11 +96,14 @@ def test_doctor_reads_few_pages_for_each_queue(later):
     def pages():
         return buffers(later, "select * from pgq_sql.doctor()", warm_up=True)
 
+    # doctor reads more pages once the jobs have waited for some time.
+    inject(later, STOPPED_CLOCK)
+    later.execute("set test.seconds = '0 s'")
     before = pages()
     later.execute("select pgq_sql.create_queue('q' || n) from generate_series(1, 200) n")
     later.execute("select pgq_sql.enqueue('q' || n, '1') from generate_series(1, 200) n")
     assert pages() <= before + 200 * 50
-    later.execute("set test.ahead = '16 min'")
+    later.execute("set test.seconds = '360 s'")
     assert len(found(later, "backlog")) == len(found(later, "no live worker")) == 200
     assert pages() <= before + 200 * 70
 

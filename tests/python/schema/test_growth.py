@@ -13,7 +13,7 @@ from psycopg import sql
 
 from support.guards import assert_lists
 from support.postgres.sql import scalar
-from support.schema.cost import STOPPED_CLOCK, buffers
+from support.schema.cost import STOPPED_CLOCK, buffers, with_warm_caches
 from support.schema.injection import inject
 
 pytestmark = pytest.mark.alone
@@ -317,9 +317,13 @@ def databases(server, template):
 
 
 def cost(conn, query):
-    """Return the work of a query's second run. The first also reads the catalogs."""
+    """Return the work of a query, without that of its first run."""
     with conn.transaction(force_rollback=True):
         conn.execute(query)
+    return with_warm_caches(conn, lambda: cost_of_one_run(conn, query))
+
+
+def cost_of_one_run(conn, query):
     conn.execute("select setval('sweep_cursor', 0)")
     with conn.transaction(force_rollback=True):
         before = dict(conn.execute(ROWS).fetchall())

@@ -34,7 +34,7 @@ def test_new_groups_behind_a_backlog(conn, client, size, parked):
 
     client.alter_queue("q", options={"group_order": "round_robin"})
     for function in ("claim", "claim_group"):
-        start_new_groups(function)  # Planning reads the catalogs.
+        start_new_groups(function)  # Planning reads pages of the indexes.
         assert start_new_groups(function) < 250
 
     client.alter_queue("q", reset=["group_order"])

@@ -247,6 +247,7 @@ def test_a_finding_about_a_queue_links_to_the_jobs_in_its_state(client, at, web)
     assert linked_jobs(web, "backlog") == linked_jobs(web, "no live worker") == {ready}
 
 
+@pytest.mark.alone
 def test_quick_failures_add_little_to_a_scrape(conn, client, at):
     jobs = 200
     client.enqueue_many("q", [{}] * jobs)

@@ -4,6 +4,7 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
+from support.schema.cost import buffers
 from support.schema.plans import PlanRecorder
 
 SUBSCRIPTIONS = 3000
@@ -84,4 +85,4 @@ def test_publish_does_not_scan_all_subscriptions(subscribed):
 
     assert [fault for plan in plans for fault in plan.excessive_scans(100)] == []
     assert any(scan.table == "subscription" for plan in plans for scan in plan.scans())
-    assert plans[-1].buffers < 1000
+    assert buffers(subscribed, "select pgq_sql.publish('orders.5.paid')") < 1000

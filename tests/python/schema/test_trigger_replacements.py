@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.schema.plans import PlanRecorder
+from support.schema.cost import buffers
 
 REPLACE = "dedup_mode => 'replace'"
 DEBOUNCE = "dedup_mode => 'debounce', dedup_for => '1 hour'"
@@ -28,16 +28,13 @@ def install(conn, options, keys=1):
 @pytest.mark.alone
 def test_cost_per_row_is_constant(admin, options):
     install(admin, options, keys=2)
-    session = PlanRecorder(admin)
-    admin.execute("set auto_explain.log_nested_statements = off")
-    few, many = (
-        max(plan.buffers for plan in session.plans(f"select pg_temp.load({n})")) / n
-        for n in (300, 3000)
-    )
+    # A deferred trigger applies the last replacement.
+    load = "select pg_temp.load({}); set constraints all immediate"
+    few, many = (buffers(admin, load.format(n)) / n for n in (300, 3000))
 
     assert many < few
-    assert session.run(JOBS) == [(1, 2999), (2, 3000)]
-    assert session.run("select from pgq_sql.replacement") == []
+    assert admin.execute(JOBS).fetchall() == [(1, 2999), (2, 3000)]
+    assert admin.execute("select from pgq_sql.replacement").fetchall() == []
 
 
 @pytest.mark.parametrize(
