@@ -24,12 +24,14 @@ NAMES = {
     "AsyncPortableConnection": "PortableConnection",
     "async_check_loop_for": "check_loop_for",
     "async_cooperative": "cooperative",
+    "async_current_caller": "current_caller",
     "async_default_of": "default_of",
     "async_evaluated": "evaluated",
     "async_joined": "joined",
     "async_polled": "polled",
     "async_shared": "shared",
     "async_sleep": "sleep",
+    "async_wait_for_future": "wait_for_future",
     "asyncio": "threading",
 }
 TITLES = {

@@ -7,6 +7,8 @@ import inspect
 import threading
 import time
 from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeAlias, TypeVar, cast
 
@@ -60,6 +62,27 @@ def async_cooperative(
 ) -> Callable[P, Awaitable[T]]:
     """Return the function, because an async connection waits in its event loop."""
     return function
+
+
+def current_caller() -> object:
+    """Return a value that identifies the calling thread."""
+    return threading.get_ident()
+
+
+def async_current_caller() -> object:
+    """Return a value that identifies the calling task."""
+    return id(asyncio.current_task())
+
+
+def wait_for_future(future: Future[None], seconds: float) -> None:
+    """Wait until any thread has completed the future, or until the time has passed."""
+    with suppress(TimeoutError):
+        future.result(seconds)
+
+
+async def async_wait_for_future(future: Future[None], seconds: float) -> None:
+    """Like `wait_for_future`. A cancellation of the caller does not cancel the future."""
+    await asyncio.wait([asyncio.wrap_future(future)], timeout=seconds)
 
 
 def check_loop_for(pool: object) -> None:

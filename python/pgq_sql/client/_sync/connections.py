@@ -19,7 +19,6 @@ from ..._db._conninfo import Pool, check_pool, discard, is_null_pool, using_pool
 from ..._db._inherited_pools import has_threads, may_be_inherited
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
-from ..._db._surplus import SurplusCloser
 from ...errors import InvalidState
 from .._variants import check_loop_for, shared
 from .connector import failing_as_outage
@@ -93,18 +92,13 @@ class OwnConnections:
         blocking: bool = True,
         eager: bool = False,
         keep_idle: bool = True,
-        keep_surplus: bool = True,
-        for_brief_calls: OwnConnections | None = None,
     ) -> None:
-        self.for_brief_calls = for_brief_calls
-        """A second pool, which the holders of this one's connections cannot use up."""
         self._new_connection = connect
         self._sessions = sessions
         self._limit = limit
         self._blocking = blocking
         self._eager = eager
         self.keep_idle = keep_idle
-        self._keep_surplus = keep_surplus
         self._closed = False
         self.reset_in_child()
         _fork.register(self)
@@ -113,30 +107,23 @@ class OwnConnections:
         self._slots = shared(Slots)
         # Threads and event loops share this list without a lock, through pop, append and remove.
         self._idle: list[tuple[float, Connection[Any]]] = []
-        self._surplus = SurplusCloser(self._idle)
 
     def connection(self) -> AbstractContextManager[Connection[Any]]:
         _fork.notice()
-        return _Loan(self)
+        return Loan(self)
 
     def close(self) -> None:
         _fork.notice()
         self._closed = True
-        self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
             conn.close()
-        if self.for_brief_calls:
-            self.for_brief_calls.close()
 
     def close_now(self) -> None:
         """Close the connections without an event loop."""
         _fork.notice()
         self._closed = True
-        self._surplus.stop()
         while (conn := self._pop_idle()) is not None:
             conn.pgconn.finish()
-        if self.for_brief_calls:
-            self.for_brief_calls.close_now()
 
     def _pop_idle(self) -> Connection[Any] | None:
         try:
@@ -149,15 +136,13 @@ class OwnConnections:
             return
         if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
             self._idle.append((time.monotonic(), conn))
-            if not self._keep_surplus:
-                self._surplus.start_if_needed()
         else:
             conn.close()
         if self._closed:
             self.close()
 
 
-class _Loan:
+class Loan:
     """Lends one connection of a pool. Every call needs one, and a generator would be slower."""
 
     def __init__(self, pool: OwnConnections) -> None:
@@ -169,15 +154,19 @@ class _Loan:
         self._slots, self._idle = pool._slots(), pool._idle
         self._slots.acquire(pool._limit, pool._blocking)
         try:
-            while (conn := pool._pop_idle()) is not None:
-                self._conn = conn
-                if pool._sessions.can_serve(conn):
-                    return conn
-                conn.close()
-            return self._open()
+            return self._take()
         except BaseException as error:
             self.__exit__(type(error), error, None)
             raise
+
+    def _take(self) -> Connection[Any]:
+        """Return an idle connection that can serve, or else a new one."""
+        while (conn := self._pool._pop_idle()) is not None:
+            self._conn = conn
+            if self._pool._sessions.can_serve(conn):
+                return conn
+            conn.close()
+        return self._open()
 
     def _open(self) -> Connection[Any]:
         pool = self._pool

@@ -25,6 +25,7 @@ from ..._db._records import Reader, as_records, is_utf8, server_encoding, statem
 from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
+from ..._db._waiting_borrowers import Borrower
 from ..._sql_interface import _capabilities
 from ..._watched_transactions._session_owners import observe_sessions
 from ..._watched_transactions._uncommitted import note_jobs
@@ -33,6 +34,7 @@ from ...models import ShardAddress
 from .._variants import cooperative
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
+from .handler_connections import HandlerConnections
 from .isolation import needs_transaction, queue_transaction, read_committed
 
 Row: TypeAlias = tuple[Any, ...]
@@ -81,6 +83,7 @@ class Database:
             self.source = PoolConnections(conninfo, self.connector.open_configured, self.sessions)
         self.current: Current | None = None
         """Returns the connection of a call that has no `conn`."""
+        self._borrower: Borrower | None = None
         self._listeners: dict[str, ListenerDsn] = {}
         """Kept across reconnections, so that each listener warns only once."""
         self._closed = False
@@ -111,6 +114,12 @@ class Database:
         clone.current = current
         return clone
 
+    def for_borrower(self, borrower: Borrower) -> Self:
+        """Return a copy for one job, which can wait for a connection of `for_handlers`."""
+        clone = copy.copy(self)
+        clone._borrower = borrower
+        return clone
+
     def without_idle_connections(self, check: Callable[[], None]) -> Self:
         """Return a copy that opens a connection for each use, unless `check` raises."""
 
@@ -129,7 +138,7 @@ class Database:
         if isinstance(self.source, PoolConnections):
             clone.source = self.source.for_handlers(connector.open_configured)
         else:
-            pool = partial(OwnConnections, connector.open, self.sessions, keep_surplus=False)
+            pool = partial(HandlerConnections, connector.open, self.sessions)
             clone.source = pool(limit, blocking=False, for_brief_calls=pool(STEP_CONNECTIONS))
         return clone
 
@@ -216,6 +225,11 @@ class Database:
     def borrow(self) -> AbstractContextManager[Connection[Any]]:
         """Borrow a connection. Its work is committed by the time the context exits."""
         self._require_open()
+        return self._connection()
+
+    def _connection(self) -> AbstractContextManager[Connection[Any]]:
+        if isinstance(self.source, HandlerConnections):
+            return self.source.connection(self._borrower)
         return self.source.connection()
 
     def borrow_briefly(
@@ -228,8 +242,10 @@ class Database:
         self._require_open()
         if isinstance(self.source, PoolConnections):
             return self.source.connection(pool_timeout)
-        source: Source = getattr(self.source, "for_brief_calls", None) or self.source
-        return source.connection()
+        if isinstance(self.source, HandlerConnections) and self.source.for_brief_calls:
+            # A caller with a timeout has no time to wait after a refusal.
+            return self.source.for_brief_calls.connection(None if pool_timeout else self._borrower)
+        return self.source.connection()
 
     @contextmanager
     def begin(self, own: Connection[Any], first: str) -> Iterator[None]:
@@ -357,12 +373,12 @@ class Database:
         """Run a statement in its own transaction. Repeat it once if a stale session refuses it."""
         own = None
         try:
-            with self.source.connection() as own:
+            with self._connection() as own:
                 return cooperative(self._fetch_committed, own)(own, text, values)
         except REFUSALS as refusal:
             if own is None or not own.closed or not may_repeat(refusal):
                 raise
-        with self.source.connection() as own:
+        with self._connection() as own:
             return cooperative(self._fetch_committed, own)(own, text, values)
 
     def _fetch_committed(self, own: Connection[Any], text: bytes, values: Values) -> list[Row]:

@@ -94,6 +94,12 @@ class Leases:
         with self._changed:
             return [job for job in self._jobs.values() if job._claim.needs_settlement]
 
+    def next_renewal(self, without: Iterable[HeldJob]) -> float:
+        """Return the monotonic time at which the first renewal of any other job is due."""
+        with self._changed:
+            others = self._jobs.keys() - set(map(id, without))
+            return min((self._renew_at(self._jobs[key]) for key in others), default=math.inf)
+
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """Forget jobs whose claims have ended."""
         with self._changed:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import threading
 import time
 from collections import deque
@@ -11,11 +12,12 @@ from functools import partial
 from .._job._results import log_dropped_result
 from .._job._settlements import Settlement
 from .._runtime._failures import new_thread
-from .._runtime._log import log_job
-from .._runtime._outage import one_line
+from .._runtime._log import log, log_job
+from .._runtime._outage import CAUSE_WINDOW, one_line
 from .._runtime._watchdog import Bell
 from ._access import MIN_LOCK_TIMEOUT, DatabaseAccess
 from ._exchange import Exchange
+from ._leases import RENEW_BY, Leases
 from ._messages import Cause, ExchangeFailure
 from ._session import OpenSession
 
@@ -25,6 +27,8 @@ MAX_WAITERS = 4
 """The number of connections on which locked settlements may wait."""
 WAIT_PAUSE = 0.5
 """Seconds after a failed wait, such as for lack of a connection, until the next."""
+BORROW_BEFORE = 3.0
+"""Seconds before the end of its lease from which a settlement may wait on a pooled connection."""
 
 
 class Resender:
@@ -37,8 +41,10 @@ class Resender:
     before it has counted them.
     """
 
-    def __init__(self, access: DatabaseAccess, exchange: Exchange, bell: Bell) -> None:
-        self._access, self._exchange, self._bell = access, exchange, bell
+    def __init__(
+        self, access: DatabaseAccess, exchange: Exchange, leases: Leases, bell: Bell
+    ) -> None:
+        self._access, self._exchange, self._leases, self._bell = access, exchange, leases, bell
         self.pending: set[Settlement] = set()
         """The settlements that have been added, and that `take_finished` has not returned."""
         self.finished: deque[tuple[Settlement, str | None]] = deque()
@@ -48,6 +54,7 @@ class Resender:
         self._locked: list[Settlement] = []
         self._waiters = 0
         self._running = self._closed = False
+        self._warned_at = -math.inf
 
     def add(self, settlements: list[Settlement]) -> None:
         """Take over the settlements of a failed exchange."""
@@ -118,11 +125,37 @@ class Resender:
 
     def _wait_for_lock(self, batch: list[Settlement]) -> None:
         failure = self._send(batch, 0, self._access.long_session)
+        if failure and failure.cause is Cause.UNAVAILABLE and not self._closed:
+            failure = self._wait_without_own_connection(failure)
         if failure and not self._closed:
             time.sleep(WAIT_PAUSE)
         with self._lock:
             self._waiters -= 1
         self._continue([failure.settlements] if failure else [])
+
+    def _wait_without_own_connection(self, failure: ExchangeFailure) -> ExchangeFailure | None:
+        if time.monotonic() - self._warned_at >= CAUSE_WINDOW:
+            self._warned_at = time.monotonic()
+            log.warning("no connection to wait for a locked job: %s", one_line(failure.error))
+        if seconds := self._time_to_borrow(failure.settlements):
+            return self._send(failure.settlements, seconds, self._access.session)
+        return failure
+
+    def _time_to_borrow(self, batch: list[Settlement]) -> float:
+        """Return the seconds for which the batch should now wait on a pooled connection, or 0.
+
+        That may be the only connection, so claims wait too. Short statements suffice until a lease
+        is about to end. The wait must end before another job's renewal and the call timeout.
+        """
+        now, jobs = time.monotonic(), [one.job for one in batch]
+        longest = self._access.timings.call_timeout * 0.8
+        until = min(self._leases.next_renewal(without=jobs), now + longest)
+        for claim in (job._claim for job in jobs):
+            # A lease that can be renewed never comes so close to its end.
+            margin = min(BORROW_BEFORE, claim.length * (1 - RENEW_BY))
+            if now < claim.expires_at < min(now + margin, until):
+                return until - now
+        return 0
 
     def _send(
         self, batch: list[Settlement], lock_timeout: float, open_session: OpenSession

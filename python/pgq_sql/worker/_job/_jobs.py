@@ -18,8 +18,9 @@ from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
 from ...models import Child
 from ._ack import ack_by_handler
+from ._borrowing import client_for
 from ._frozen import constructor
-from ._held_job import HeldJob, WorkerContext, context_of, open_connection
+from ._held_job import HeldJob, WorkerContext, open_connection
 from ._progress import read_progress, send_progress
 from ._sync_and_async import run_blocking
 from ._transaction import async_transaction, transaction
@@ -77,7 +78,7 @@ class RunningJob(HeldJob):
         All have ended if `children` is a number. Inside a `transaction` block or a transactional
         step, the query runs in that transaction. `Task.result_of` gives a child's result its type.
         """
-        client: Client = context_of(self).client
+        client: Client = client_for(self)
         return _seen(self, client.child_results(self.job_id, conn=open_connection(self)))
 
     def wait_for_children(self, name: str | None = None) -> list[Child]:
@@ -232,7 +233,7 @@ class AsyncRunningJob(HeldJob):
 
     async def child_results(self) -> list[Child]:
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
-        client: AsyncClient = context_of(self).client
+        client: AsyncClient = client_for(self)
         return _seen(self, await client.child_results(self.job_id, conn=open_connection(self)))
 
     async def wait_for_children(self, name: str | None = None) -> list[Child]:

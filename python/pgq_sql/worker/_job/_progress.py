@@ -12,6 +12,7 @@ from ..._db._statements import JsonText
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._internal import database_of
 from ...errors import PayloadTooLarge
+from ._borrowing import client_for
 from ._held_job import HeldJob, context_of
 from ._sync_and_async import resolved
 
@@ -46,7 +47,7 @@ async def read_progress(job: HeldJob, conn: object) -> Any:
 
 
 async def _latest(job: HeldJob, conn: object) -> Any:
-    client = context_of(job).client
+    client = client_for(job)
     if job._state.progress is not None:
         return (database_of(client).loads or json.loads)(str(job._state.progress))
     if await resolved(client.schema_version(conn=conn)) >= FUNCTIONS["get_progress"].release:

@@ -13,11 +13,12 @@ from psycopg.pq import TransactionStatus
 from ..._db import _fork
 from ..._db._conninfo import AnyConnection, Connection
 from ..._db._socket_abort import AbortableConnection
-from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
+from ...client._internal import Database, async_keeps_snapshot, keeps_snapshot
 from ...errors import InvalidState
 from .._runtime._call_timeout import TimedCall
 from .._runtime._outage import UNREACHABLE
 from ._ack import ack_in, require_may_ack
+from ._borrowing import database_for
 from ._claim import Event
 from ._held_job import HeldJob, context_of, lease_lost
 from ._progress import progress_deferred
@@ -31,7 +32,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 
     Without `checks_lease`, only the row locks of the ack exclude other attempts.
     """
-    database = database_of(context_of(jobs[0]).client)
+    database: Database = database_for(jobs)
     require_may_ack(jobs)  # before borrowing, because a step may have the last connection
     for this_try in database.sessions.tries():
         with (
@@ -49,7 +50,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 @asynccontextmanager
 async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
     """Like `transaction`, for a coroutine."""
-    database: Any = database_of(context_of(jobs[0]).client)
+    database = database_for(jobs)
     require_may_ack(jobs)
     for this_try in database.sessions.tries():
         async with this_try, database.borrow() as conn:

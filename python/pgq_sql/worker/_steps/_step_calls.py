@@ -21,12 +21,13 @@ from ..._sql_interface._catalog import FUNCTIONS
 from ...client import Client
 from ...client._internal import Row, database_of
 from ...errors import InvalidState, translated
+from .._job._borrowing import borrower_for
 from .._job._held_job import HeldJob, context_of, lease_lost
 from .._job._sync_and_async import resolved
 from .._job._transaction import ApplicationCode, abortable_by_timeout
 from .._job._transaction_setup import accepted_setup
 from .._runtime._log import log_job
-from .._runtime._outage import UNREACHABLE, jittered
+from .._runtime._outage import UNREACHABLE, jittered, one_line
 from .._runtime._timings import TIMINGS
 from ._state import StepState
 
@@ -71,7 +72,7 @@ class StepCalls:
         self.blocking = isinstance(context.client, Client)
         if context.client not in state.databases:
             state.databases[context.client] = database_of(context.client).with_codec(str, str)
-        self._database = state.databases[context.client]
+        self._database = state.databases[context.client].for_borrower(borrower_for([job]))
 
     async def pause(self, seconds: float) -> None:
         """Sleep without blocking the event loop of an async job."""
@@ -212,9 +213,12 @@ class Locked(Repeatable):
 class _NoConnection(Repeatable):
     """All connections are in use, or the server accepts no further one."""
 
-    reason = (
-        "gets no connection; a pool that handlers also use needs more connections than handlers"
-    )
+    @property
+    def reason(self) -> str:
+        return (
+            "gets no connection; a pool that handlers also use needs more connections than"
+            f" handlers. The last error was {one_line(self.error)}"
+        )
 
 
 class _Disconnected(Repeatable):

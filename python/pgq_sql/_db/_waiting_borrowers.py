@@ -1,0 +1,144 @@
+"""Decides when a handler that was refused a new connection gets an open one. There is no I/O."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Callable, Sized
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from ._server_warnings import log
+
+MAX_WAIT = 30.0
+"""Seconds without a returned connection after which a borrower stops waiting."""
+CONNECT_INTERVAL = 0.5
+"""Seconds between the attempts to connect that all waiting borrowers make together."""
+CHECK_INTERVAL = 0.1
+"""Seconds between a waiting borrower's checks of its job and of these times."""
+LOG_INTERVAL = 60.0
+
+
+class Borrower(NamedTuple):
+    """The job for which a handler borrows a connection."""
+
+    key: object
+    require_running: Callable[[], None]
+    """Raises if the handler must stop."""
+
+
+@dataclass(slots=True, eq=False)
+class Request:
+    """A request for a connection, until that is returned. Without a borrower, it never waits."""
+
+    borrower: Borrower | None
+    caller: object
+    """The thread or the asyncio task."""
+    wakeup: Future[None] | None = None
+    waits_since: float = math.inf
+
+
+class WaitingBorrowers:
+    """The requests of one pool, which threads and event loops share.
+
+    Requests are served in their order. A handler that returns a connection would otherwise take it
+    again for its next job, until the others had given up.
+    """
+
+    def __init__(self, idle: Sized) -> None:
+        self._idle = idle
+        # The garbage collector can end a loan in a thread that holds this lock.
+        self._lock = threading.RLock()
+        self._active: set[Request] = set()
+        """The requests that have a connection, or are opening one."""
+        self._waiting: dict[Request, None] = {}
+        self._connect_at = self._returned_at = self._logged_at = -math.inf
+
+    def add(self, request: Request) -> None:
+        """Put a new request behind those that wait, if there are any."""
+        with self._lock:
+            if self._waiting and self._may_wait(request):
+                self._enqueue(request)
+
+    def begin_attempt(self, request: Request) -> Future[None] | None:
+        """Return None if the request may take or open a connection now, or else its wakeup."""
+        with self._lock:
+            if request in self._waiting and not self._has_timed_out(request):
+                now = time.monotonic()
+                # With no connection in use, none will return, so only connecting can help.
+                is_due = bool(self._idle) or not self._active or now >= self._connect_at
+                if not is_due or request is not self._first():
+                    request.wakeup = Future()
+                    return request.wakeup
+                if not self._idle:
+                    self._connect_at = now + CONNECT_INTERVAL
+            self._active.add(request)
+            return None
+
+    def served(self, request: Request, *, has_connected: bool) -> None:
+        """Record that the request has a connection."""
+        with self._lock:
+            self._waiting.pop(request, None)
+            if has_connected:
+                self._connect_at = -math.inf  # the server may accept further ones
+            self._wake_first()
+
+    def waits_after(self, request: Request, refusal: Exception) -> bool:
+        """Record a failed attempt to connect, and return whether the request should wait."""
+        with self._lock:
+            self._active.discard(request)
+            if not self._active and not self._idle:
+                self._waiting.clear()  # this is an outage, which each request reports itself
+                return False
+            has_left = request.waits_since != math.inf and request not in self._waiting
+            if has_left or self._has_timed_out(request) or not self._may_wait(request):
+                return False
+            self._enqueue(request)
+            now = time.monotonic()
+            self._connect_at = now + CONNECT_INTERVAL
+            if now - self._logged_at < LOG_INTERVAL:
+                return True
+            self._logged_at = now
+        log.warning(
+            "cannot open a further connection, so handlers wait for an open one: %s",
+            " ".join(str(refusal).split()),
+        )
+        return True
+
+    def remove(self, request: Request, *, has_returned: bool) -> None:
+        """Forget a request that has returned its connection, or has failed."""
+        with self._lock:
+            self._active.discard(request)
+            self._waiting.pop(request, None)
+            if has_returned:
+                self._returned_at = time.monotonic()
+            self._wake_first()
+
+    def _enqueue(self, request: Request) -> None:
+        request.waits_since = min(request.waits_since, time.monotonic())
+        self._waiting.setdefault(request)
+
+    def _may_wait(self, request: Request) -> bool:
+        """A job, thread or task that already has a connection might wait for itself."""
+        if request.borrower is None:
+            return False
+        key = request.borrower.key
+        return not any(
+            one.caller == request.caller or (one.borrower is not None and one.borrower.key == key)
+            for one in self._active.copy()
+        )
+
+    def _has_timed_out(self, request: Request) -> bool:
+        return time.monotonic() >= max(request.waits_since, self._returned_at) + MAX_WAIT
+
+    def _first(self) -> Request | None:
+        """Skip the requests that are connecting, which can take seconds."""
+        return next((one for one in self._waiting if one not in self._active), None)
+
+    def _wake_first(self) -> None:
+        first = self._first() if self._waiting else None
+        if first is not None and first.wakeup is not None:
+            wakeup, first.wakeup = first.wakeup, None
+            wakeup.set_result(None)

@@ -1,0 +1,97 @@
+"""The pool from which handlers borrow if their client has a connection string."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from typing import Any
+
+from psycopg import Connection, OperationalError
+
+from ..._db import _fork
+from ..._db._sessions import Sessions
+from ..._db._surplus import SurplusCloser
+from ..._db._waiting_borrowers import CHECK_INTERVAL, Borrower, Request, WaitingBorrowers
+from .._variants import current_caller, wait_for_future
+from .connections import Connect, Loan, OwnConnections
+
+
+class HandlerConnections(OwnConnections):
+    """Closes surplus connections, and shares the open ones while the server refuses new ones."""
+
+    def __init__(
+        self,
+        connect: Connect,
+        sessions: Sessions,
+        limit: int,
+        *,
+        blocking: bool = True,
+        for_brief_calls: HandlerConnections | None = None,
+    ) -> None:
+        self.for_brief_calls = for_brief_calls
+        """A second pool, which the holders of this one's connections cannot use up."""
+        super().__init__(connect, sessions, limit, blocking=blocking)
+
+    def reset_in_child(self) -> None:
+        super().reset_in_child()
+        self._surplus = SurplusCloser(self._idle)
+        self._waiting = WaitingBorrowers(self._idle)
+
+    def connection(
+        self, borrower: Borrower | None = None
+    ) -> AbstractContextManager[Connection[Any]]:
+        """Without a `borrower`, nothing could stop a wait, so a refusal is raised at once."""
+        _fork.notice()
+        return _WaitingLoan(self, Request(borrower, current_caller()))
+
+    def close(self) -> None:
+        super().close()
+        self._surplus.stop()
+        if self.for_brief_calls:
+            self.for_brief_calls.close()
+
+    def close_now(self) -> None:
+        super().close_now()
+        self._surplus.stop()
+        if self.for_brief_calls:
+            self.for_brief_calls.close_now()
+
+    def _put_back(self, conn: Connection[Any] | None) -> None:
+        super()._put_back(conn)
+        self._surplus.start_if_needed()
+
+
+class _WaitingLoan(Loan):
+    _pool: HandlerConnections
+
+    def __init__(self, pool: HandlerConnections, request: Request) -> None:
+        super().__init__(pool)
+        self._request = request
+        self._has_connected = False
+
+    def _take(self) -> Connection[Any]:
+        waiting, request = self._pool._waiting, self._request
+        waiting.add(request)
+        while True:
+            while (wakeup := waiting.begin_attempt(request)) is not None:
+                wait_for_future(wakeup, CHECK_INTERVAL)
+                assert request.borrower is not None
+                request.borrower.require_running()
+            try:
+                conn = super()._take()
+            except OperationalError as refusal:
+                if not waiting.waits_after(request, refusal):
+                    raise
+            else:
+                waiting.served(request, has_connected=self._has_connected)
+                return conn
+
+    def _open(self) -> Connection[Any]:
+        conn = super()._open()
+        self._has_connected = True
+        return conn
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            super().__exit__(kind, error, traceback)
+        finally:
+            self._pool._waiting.remove(self._request, has_returned=self._conn is not None)

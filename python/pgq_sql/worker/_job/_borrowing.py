@@ -1,0 +1,31 @@
+"""Lets a job's calls wait for an open connection while the server refuses new ones."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from ..._db._waiting_borrowers import Borrower
+from ...client._internal import database_of, with_database
+from ._held_job import HeldJob, context_of, lease_lost
+
+
+def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
+    """The wait ends with `job.lost`, which a cancel, a timeout and the end of the drain set."""
+
+    def require_running() -> None:
+        for job in jobs:
+            if job.lost:
+                raise lease_lost(job, "job.lost was set while the handler waited for a connection.")
+
+    return Borrower(jobs[0].key, require_running)
+
+
+def database_for(jobs: Sequence[HeldJob]) -> Any:
+    """Return the sync or async database for the calls of a job or a batch."""
+    return database_of(context_of(jobs[0]).client).for_borrower(borrower_for(jobs))
+
+
+def client_for(job: HeldJob) -> Any:
+    """Return the sync or async client for the calls of a job."""
+    return with_database(context_of(job).client, database_for([job]))

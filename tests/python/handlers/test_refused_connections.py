@@ -1,0 +1,204 @@
+"""Handlers share the open connections while the server refuses new ones."""
+
+from dataclasses import dataclass
+
+import psycopg
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from pgq_sql import AsyncRunningJob, BatchConsumer, Client, Consumer
+from pgq_sql._db import _waiting_borrowers
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.worker.handlers import (
+    HOUR,
+    NOTE,
+    SECOND,
+    WAIT_TIMEOUT,
+    connect,
+    in_runners,
+    note,
+    notes,
+    outcomes,
+    resolved,
+    transaction,
+    until_noted,
+    wait_for_note,
+    write,
+)
+
+WARNING = "cannot open a further connection"
+
+
+async def handle(job):
+    try:
+        if job.payload == "step":
+            await resolved(job.transactional_step("write", writer(job)))
+        elif job.payload == "reads":
+            await resolved(job.get_progress())
+            await resolved(job.child_results())
+        else:
+            await resolved(job.step("plain", lambda: None))
+            async with transaction(job) as conn:
+                if job.payload == "holds":
+                    note(job.job_id, "holds")
+                    await until_noted(job, "go")
+                await write(conn, job)
+    except BaseException as error:
+        note(job.job_id, type(error).__name__)
+        raise
+
+
+def writer(job):
+    if isinstance(job, AsyncRunningJob):
+        return lambda conn: write(conn, job)
+    return lambda conn: conn.execute(NOTE, [job.job_id, "written"]).rowcount
+
+
+@dataclass
+class Scene:
+    """The test's side of a worker whose role can lose the right to log in."""
+
+    client: Client
+    conn: psycopg.Connection
+    caplog: pytest.LogCaptureFixture
+    for_worker: Client
+    user: str
+
+    def allow_logins(self, allowed):
+        self.conn.execute(f"alter role {self.user} {'login' if allowed else 'nologin'}")
+
+    def occupy_the_only_connection(self):
+        job_id = self.client.enqueue("q", "holds").job_id
+        wait_for_note(self.conn, job_id, "holds")
+        self.allow_logins(False)
+        return job_id
+
+    def add_waiting_job(self, payload=None, queue="q"):
+        job_id = self.client.enqueue(queue, payload).job_id
+        wait_until(lambda: WARNING in self.caplog.text, WAIT_TIMEOUT)
+        return job_id
+
+    def wait_for(self, job_id, state):
+        wait_until(lambda: self.client.get_job(job_id).state == state, WAIT_TIMEOUT)
+
+
+@pytest.fixture
+def scene(client, conn, admin, role, caplog, monkeypatch):
+    monkeypatch.setattr(_waiting_borrowers, "MAX_WAIT", 10 * WAIT_TIMEOUT)
+    dsn = role()
+    user = conninfo_to_dict(dsn)["user"]
+    conn.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
+    conn.execute(f"grant all on notes, notes_id_seq to {user}")
+    with Client(dsn) as for_worker:
+        yield Scene(client, admin, caplog, for_worker, user)
+
+
+@in_runners("threads", "loop")
+@pytest.mark.parametrize("first", ["transaction", "step", "reads"])
+def test_a_burst_runs_on_one_connection(mode, scene, first):
+    with mode.running(scene.for_worker, handle, concurrency=4) as worker:
+        holder = scene.occupy_the_only_connection()
+        waiting = scene.add_waiting_job(first)
+        scene.client.enqueue_many("q", ["transaction", "step"] * 5)
+        wait_until(lambda: worker.report.claimed == 4, WAIT_TIMEOUT)
+        note(holder, "go")
+        wait_until(lambda: worker.report.acked == 12, WAIT_TIMEOUT)
+    assert outcomes(worker.report) == {"acked": 12}
+    warnings = [text for text in scene.caplog.messages if WARNING in text]
+    assert len(warnings) <= 2  # for the connections of transactions, and for those of steps
+    assert "is not permitted to log in" in warnings[0]
+    if first == "transaction":
+        order = "select array_agg(job_id order by id) from notes where text = 'written'"
+        assert scalar(scene.conn, order)[:2] == [holder, waiting]
+
+
+@in_runners("threads", "loop")
+def test_a_waiting_handler_keeps_its_lease_and_connects_when_it_can(mode, scene):
+    with mode.running(scene.for_worker, handle, concurrency=2, renew_interval=SECOND / 5):
+        holder = scene.occupy_the_only_connection()
+        waiting = scene.add_waiting_job()
+        before = scene.client.get_job(waiting).lease_until
+        wait_until(lambda: scene.client.get_job(waiting).lease_until > before, WAIT_TIMEOUT)
+        scene.allow_logins(True)
+        scene.wait_for(waiting, "done")
+        note(holder, "go")
+
+
+@in_runners("threads", "loop")
+@pytest.mark.parametrize("cause", ["cancel", "timeout", "drain"])
+def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
+    scene.client.create_queue("r", max_attempts=1)
+    handlers = {
+        "q": handle,
+        "r": Consumer(handle, timeout=3 * SECOND if cause == "timeout" else HOUR),
+    }
+    options = {"concurrency": 2, "renew_interval": SECOND / 5, "drain_timeout": SECOND / 10}
+    with mode.running(scene.for_worker, handlers, **options) as worker:
+        holder = scene.occupy_the_only_connection()
+        waiting = scene.add_waiting_job(queue="r")
+        if cause == "cancel":
+            scene.client.cancel(waiting)
+        elif cause == "drain":
+            worker.stop()
+        wait_until(lambda: notes(scene.conn, waiting), WAIT_TIMEOUT)
+        note(holder, "go")
+    assert notes(scene.conn, waiting) in (["LeaseLost"], ["CancelledError"])
+
+
+@in_runners("threads", "loop")
+@pytest.mark.parametrize("cause", ["time limit", "last connection lost"])
+def test_the_wait_ends_with_the_refusal(mode, scene, monkeypatch, cause):
+    with mode.running(scene.for_worker, handle, concurrency=2):
+        holder = scene.occupy_the_only_connection()
+        waiting = scene.add_waiting_job()
+        if cause == "time limit":
+            monkeypatch.setattr(_waiting_borrowers, "MAX_WAIT", 0.1)
+        else:
+            scene.conn.execute(
+                "select pg_terminate_backend(pid, 10000) from pg_stat_activity"
+                " where usename = %s and state = 'idle in transaction'",
+                [scene.user],
+            )
+            note(holder, "go")
+        scene.wait_for(waiting, "dead")
+        note(holder, "go")
+    assert "is not permitted to log in" in scene.client.get_job(waiting).last_error
+
+
+@in_runners("threads", "loop")
+def test_a_handler_does_not_wait_for_its_own_connection(mode, scene):
+    async def nests(batch):
+        async with transaction(batch[0]):
+            scene.allow_logins(False)
+            with pytest.raises(psycopg.OperationalError):
+                async with transaction(batch[1]):
+                    pass
+
+    scene.client.enqueue_many("q", [1, 2])
+    report = mode.run(scene.for_worker, BatchConsumer(nests), concurrency=2)
+    assert outcomes(report) == {"acked": 2}
+    assert WARNING not in scene.caplog.text
+
+
+async def returns_when_told(job):
+    note(job.job_id, "started")
+    await until_noted(job, "go")
+
+
+@in_runners("threads")
+def test_the_ack_of_a_locked_job_waits_on_a_pooled_connection(mode, scene):
+    """The lock also blocks the renewals, so the ack must have begun to wait before the expiry."""
+    client, conn = scene.client, scene.conn
+    locked = client.enqueue("q", visibility_timeout=9 * SECOND).job_id
+    with mode.running(scene.for_worker, returns_when_told) as worker:
+        wait_for_note(conn, locked, "started")
+        scene.allow_logins(False)
+        with connect() as holder, holder.transaction(force_rollback=True):
+            client.cancel(locked, conn=holder)
+            note(locked, "go")
+            expired = "select lease_until + '0.5 s' < now() from pgq_sql.job"
+            wait_until(lambda: scalar(conn, expired), WAIT_TIMEOUT)
+        wait_until(lambda: worker.report.acked + worker.report.lost, WAIT_TIMEOUT)
+    assert client.get_job(locked).state == "done"
+    assert "no connection to wait for a locked job" in scene.caplog.text
