@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import closing
 
 from asgiref.sync import async_to_sync
 from django.http import HttpRequest, HttpResponse
 from starlette.types import ASGIApp, Message, Scope
+
+from .._db import _gevent
+from ..web._common._blocking import WITHOUT_LOOP
 
 
 def public_path(request: HttpRequest) -> str:
@@ -17,7 +21,8 @@ def public_path(request: HttpRequest) -> str:
 
 def respond(app: ASGIApp, request: HttpRequest, **scope: object) -> HttpResponse:
     """Return the complete response of `app`. The keywords are added to its scope."""
-    start, *parts = async_to_sync(_exchange)(app, {**_scope(request), **scope}, request.body)
+    exchange = _exchange_without_loop if _gevent.shares_thread() else async_to_sync(_exchange)
+    start, *parts = exchange(app, {**_scope(request), **scope}, request.body)
     content = b"".join(part.get("body", b"") for part in parts)
     response = HttpResponse(content, status=start["status"])
     for name, value in start["headers"]:
@@ -45,6 +50,21 @@ def _scope(request: HttpRequest) -> Scope:
             for name, value in headers.items()
         ],
     }
+
+
+def _exchange_without_loop(app: ASGIApp, scope: Scope, body: bytes) -> list[Message]:
+    """Run the dashboard in the request's own greenlet.
+
+    Django would refuse the other requests' queries while their shared thread has a running loop. A
+    loop in a native thread fails too: AnyIO reuses its threads across loops, and under gevent each
+    of them is a greenlet that only one native thread can run.
+    """
+    with closing(_exchange(app, {**scope, WITHOUT_LOOP: True}, body)) as coroutine:
+        try:
+            coroutine.send(None)
+        except StopIteration as returned:
+            return list(returned.value)
+    raise RuntimeError("the dashboard waited for an event loop, but has none under gevent")
 
 
 async def _exchange(app: ASGIApp, scope: Scope, body: bytes) -> list[Message]:

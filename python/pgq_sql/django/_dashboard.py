@@ -20,6 +20,7 @@ from django.utils.module_loading import import_string
 from django.views.decorators.csrf import csrf_exempt
 from starlette.authentication import SimpleUser, UnauthenticatedUser
 
+from .._db import _gevent
 from ..web import create_app
 from . import _asgi, _settings
 from ._permissions import ACTIONS, is_permitted
@@ -106,7 +107,12 @@ def imported_auth(auth: object) -> Callable[[HttpRequest], object]:
     if not callable(function):
         raise ImproperlyConfigured(problem)
     check: Callable[[HttpRequest], Any] = function
-    return async_to_sync(check) if iscoroutinefunction(check) else check
+    if not iscoroutinefunction(check):
+        return check
+    if _gevent.shares_thread():
+        # Django would refuse the other requests' queries while their thread has a running loop.
+        return lambda request: _gevent.in_native_thread(lambda: async_to_sync(check)(request))
+    return async_to_sync(check)
 
 
 def _login_url() -> str:

@@ -8,7 +8,6 @@ from contextlib import asynccontextmanager, closing, nullcontext, suppress
 from datetime import timedelta
 
 import psycopg
-from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.routing import Match, Route, Router
@@ -22,6 +21,7 @@ from ..errors import PgqError
 from ._access import _security
 from ._access._security import Auth
 from ._common import _database, _repeats
+from ._common._blocking import run_blocking
 from ._common._render import error_page
 from ._routes import ACTIONS, ROUTES
 
@@ -139,10 +139,10 @@ class Dashboard:
     async def _check_access(self, request: Request) -> None:
         state, functions = request.state, [action.function for action in ACTIONS]
         reader = _database.sending_literals(self._client)
-        state.access = await run_in_threadpool(
-            _database.check_access, reader, functions, self._read_only
+        state.access = await run_blocking(
+            request, _database.check_access, reader, functions, self._read_only
         )
-        state.missing_shards = await run_in_threadpool(missing_shards, reader)
+        state.missing_shards = await run_blocking(request, missing_shards, reader)
         state.allowed = {action.name for action in ACTIONS if not action.obstacle(state.access)}
 
 

@@ -4,11 +4,12 @@ from functools import partial
 
 from starlette.routing import Mount, Route
 
+from ._common._blocking import blocking_route
 from ._forms._endpoint import Action
 from ._groups import _group_actions, _groups
 from ._jobs import _changes, _errors, _jobs, _new_jobs, _signals, _steps
 from ._queues import _monitor, _settings, _tasks
-from ._static import Static
+from ._static import static_routes
 
 ACTIONS = [
     Action(
@@ -113,19 +114,19 @@ ACTIONS = [
 """Everything that changes the database. Only these routes accept POST. The first match applies."""
 
 ROUTES: list[Route | Mount] = [
-    Route("/", _monitor.overview),
-    Route("/queues", _monitor.queues),
-    Route("/queue", _monitor.queue),
-    Route("/group", _groups.group),
-    Route("/tasks", _tasks.tasks),
-    Route("/schedules", _monitor.schedules),
-    Route("/workers", _monitor.workers),
-    Route("/jobs", _jobs.search),
-    Route("/jobs/{job_id}", _jobs.job),
-    Route("/retrying", _errors.retrying),
-    Route("/dead", _errors.dead),
+    blocking_route("/", _monitor.overview),
+    blocking_route("/queues", _monitor.queues),
+    blocking_route("/queue", _monitor.queue),
+    blocking_route("/group", _groups.group),
+    blocking_route("/tasks", _tasks.tasks),
+    blocking_route("/schedules", _monitor.schedules),
+    blocking_route("/workers", _monitor.workers),
+    blocking_route("/jobs", _jobs.search),
+    blocking_route("/jobs/{job_id}", _jobs.job),
+    blocking_route("/retrying", _errors.retrying),
+    blocking_route("/dead", _errors.dead),
     *(action.route() for action in ACTIONS),
-    Mount("/static", Static()),
+    Mount("/static", routes=static_routes()),
 ]
 
 SECTIONS = sorted({route.path.split("/")[1] for route in ROUTES} - {""})

@@ -11,12 +11,13 @@ from collections.abc import Awaitable, Callable
 from typing import TypeAlias
 from urllib.parse import parse_qsl, quote
 
-from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import FormData, MutableHeaders
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 from starlette.types import Message, Send
+
+from .._common._blocking import run_blocking
 
 Auth: TypeAlias = Callable[[Request], bool | Response | Awaitable[bool | Response]]
 
@@ -78,7 +79,7 @@ def password_auth(password: str) -> Auth:
 async def rejection(auth: Auth, request: Request) -> Response | None:
     """Return the response for a request that `auth` rejects, or None if it accepts the request."""
     try:
-        result = await run_in_threadpool(auth, request)
+        result = await run_blocking(request, auth, request)
         if inspect.isawaitable(result):
             result = await result
     except HTTPException as error:

@@ -13,6 +13,7 @@ from starlette.routing import Route
 from ..._db._server_warnings import collected_warnings
 from ..._sql_interface._catalog import FUNCTIONS
 from .._access import _audit
+from .._common._blocking import blocking_route
 from .._common._database import OLDEST_RELEASE, Access
 from .._common._outcomes import Result
 from .._common._render import redirect
@@ -50,7 +51,7 @@ class Action:
 
     def route(self) -> Route:
         """Return the route that serves this action."""
-        return Route(self.path, self._respond, methods=["GET", "POST"] if self.ask else ["POST"])
+        return blocking_route(self.path, self._respond, ["GET", "POST"] if self.ask else ["POST"])
 
     def _respond(self, request: Request) -> Response:
         if self.ask and request.method != "POST":
