@@ -41,6 +41,7 @@ NAMES = (
     "incidents",
     "cron",
     "schedules",
+    "servers",
     "windows",
 )
 EXPERIMENTS = {name: import_module(f"{__name__}.{name}") for name in NAMES}

@@ -1,0 +1,1 @@
+"""The applications and web servers of the experiment `servers`."""
