@@ -55,6 +55,12 @@ def in_native_thread(function: Callable[[], T], interrupt: Callable[[], None] | 
         except BaseException as error:  # gevent would print it, although the caller handles it
             errors.append(error)
 
+    def end_thread() -> None:
+        # A lookup of a host name starts a hub in the thread. gevent leaks a hub that has not ended.
+        pool.apply(lambda: gevent.get_hub().threadpool.kill())
+        pool.apply(gevent.wait)
+        pool.kill()
+
     # Long waits in the hub's own pool would use up the ten threads that also resolve host names.
     pool = ThreadPool(1)
     try:
@@ -65,7 +71,7 @@ def in_native_thread(function: Callable[[], T], interrupt: Callable[[], None] | 
             pool.join()
         raise
     finally:
-        gevent.spawn(pool.kill)  # it waits for the thread, which the caller need not do
+        gevent.spawn(end_thread)  # it waits for the thread, which the caller need not do
     if errors:
         raise errors.pop()
     return results.pop()
