@@ -32,7 +32,9 @@ from pgq_sql import Client
 from pgq_sql.tasks import Tasks
 
 if os.environ.get("VARIANT") == {OPEN_POOL!r}:
-    own_client = Client(ConnectionPool(os.environ["PGQ_DSN"], max_size=20, open=True))
+    pool = ConnectionPool(os.environ["PGQ_DSN"], max_size=20, open=True)
+    pool.wait()  # a process of uWSGI can hang if it is forked while a pool's threads connect
+    own_client = Client(pool)
 else:
     own_client = Client()
 if os.environ.get("VARIANT") in {(CALL_ON_IMPORT, DJANGO_POOL)!r}:
@@ -87,6 +89,10 @@ os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
 application = get_wsgi_application()
 
 import urls  # Django would import it only after the fork
+from django.db import connection
+
+if connection.pool:
+    connection.pool.wait()  # as for the client's pool
 """
 
 DJANGO_IMPORTS = """
