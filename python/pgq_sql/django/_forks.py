@@ -18,18 +18,42 @@ from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 
 from .._db import _fork
-from .._db._inherited_pools import may_be_inherited
+from .._db._inherited_pools import has_threads, may_be_inherited
 from .._db._psycopg_private import idle_connections
 from . import _settings
 
-_opened_by: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
-"""The id of the process that has last opened each of Django's connections."""
-_checked_in = os.getpid()
+
+class _OpenConnections:
+    """Django's connections, each with the id of the process that has last opened it."""
+
+    def __init__(self) -> None:
+        self.opened_by: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
+        self.must_check_pool = False
+        _fork.register(self)
+
+    def reset_in_child(self) -> None:
+        # Closing a pool takes its lock, which could block a child that never uses the database.
+        self.must_check_pool = True
+        with suppress(ImproperlyConfigured):
+            self.detach(opened_in_child=False)
+
+    def detach(self, *, opened_in_child: bool) -> None:
+        """Make Django connect again, without ending the sessions."""
+        for wrapper, pid in self.opened_by.copy().items():
+            is_idle = wrapper.connection is not None and not _in_transaction(wrapper)
+            is_inherited = opened_in_child or pid != os.getpid()
+            if is_idle and is_inherited and wrapper.alias == _settings.alias():
+                _fork.detach(wrapper.connection)
+                wrapper.connection = None
+
+
+_open = _OpenConnections()
 
 
 @receiver(connection_created)
 def _record(connection: Any, **_: object) -> None:
-    _opened_by[connection] = os.getpid()
+    if connection.vendor == "postgresql":
+        _open.opened_by[connection] = os.getpid()
 
 
 @receiver(request_started)
@@ -41,30 +65,31 @@ def _before_request(**_: object) -> None:
 
 
 def leave_inherited_sessions() -> None:
-    """Make Django connect again in a forked child, without ending the parent's sessions."""
-    global _checked_in
-    if _checked_in == os.getpid():
-        return
+    """In a forked child, replace the connections and the pool that the parent has opened."""
     _fork.notice()
+    if not _open.must_check_pool:
+        return
     own: Any = connections[_settings.alias()]
-    if own.in_atomic_block:
-        return  # another session would commit the rest of the block's statements by themselves
+    if _in_transaction(own):
+        return
     with _fork.lock:
-        if _checked_in != os.getpid() and own.vendor == "postgresql":
-            _leave(own)
-        _checked_in = os.getpid()
+        pool = getattr(own, "pool", None)  # Django 5.1 and later
+        if _open.must_check_pool and has_threads(pool):
+            _leave_pool(own)
+        # A connection may have been in a transaction at the fork.
+        _open.detach(opened_in_child=False)
+        _open.must_check_pool = False
 
 
-def _leave(own: Any) -> None:
-    pool = getattr(own, "pool", None)  # Django 5.1 and later
-    has_inherited_pool = pool is not None and not pool.closed and may_be_inherited(pool)
-    for wrapper, pid in _opened_by.copy().items():
-        is_open = wrapper.alias == own.alias and wrapper.connection is not None
-        if is_open and (pid != os.getpid() or has_inherited_pool):
-            _fork.detach(wrapper.connection)
-            wrapper.connection = None
-    if has_inherited_pool:
+def _leave_pool(own: Any) -> None:
+    if not own.pool.closed and may_be_inherited(own.pool):
+        _open.detach(opened_in_child=True)  # the child may have borrowed from the pool
         for conn in idle_connections(own.pool):
             _fork.detach(conn)
         own.pool.close(timeout=0)  # its threads exist only in the parent
         own.close_pool()
+
+
+def _in_transaction(wrapper: Any) -> bool:
+    """Such a connection stays, because a new one would commit each remaining statement."""
+    return wrapper.connection is not None and (wrapper.in_atomic_block or not wrapper.autocommit)

@@ -47,3 +47,32 @@ print(len(client.list_jobs()))
 def test_each_process_has_its_own_session(project, setting):
     project.write("settings.py", f"DATABASES['default'] |= {setting}\n")
     assert project.script(SCRIPT).stdout == "4\n"
+
+
+TRANSACTIONS = """
+import ctypes, os
+
+from django.db import connection, transaction
+from pgq_sql.django import client
+
+client.create_queue("q")
+before = connection.connection.info.backend_pid
+if os.fork() == 0:
+    with transaction.atomic():
+        client.enqueue("q", "committed")
+    os._exit(connection.connection.info.backend_pid == before)
+assert os.wait()[1] == 0
+for fork in os.fork, ctypes.PyDLL(None).fork:
+    if fork() == 0:
+        transaction.set_autocommit(False)
+        client.enqueue("q", "rolled back")
+        transaction.rollback()
+        os._exit(0)
+    assert os.wait()[1] == 0
+print(*[job.payload for job in client.list_jobs()])
+"""
+
+
+@needs_fork
+def test_a_childs_first_call_stays_in_its_transaction(project):
+    assert project.script(TRANSACTIONS).stdout == "committed\n"
