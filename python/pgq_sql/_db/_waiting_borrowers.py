@@ -1,4 +1,4 @@
-"""Decides when a handler that was refused a new connection gets an open one. There is no I/O."""
+"""Decides when a caller that was refused a new connection gets an open one. There is no I/O."""
 
 from __future__ import annotations
 
@@ -7,13 +7,11 @@ import threading
 import time
 from collections.abc import Callable, Sized
 from concurrent.futures import Future
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ._server_warnings import log
 
-MAX_WAIT = 30.0
-"""Seconds without a returned connection after which a borrower stops waiting."""
 CONNECT_INTERVAL = 0.5
 """Seconds between the attempts to connect that all waiting borrowers make together."""
 CHECK_INTERVAL = 0.1
@@ -22,22 +20,32 @@ LOG_INTERVAL = 60.0
 
 
 class Borrower(NamedTuple):
-    """The job for which a handler borrows a connection."""
+    """Who borrows a connection, and for how long it may wait."""
 
-    key: object
-    require_running: Callable[[], None]
-    """Raises if the handler must stop."""
+    max_wait: float
+    """Seconds without a returned connection after which it stops waiting."""
+    deadline: float = math.inf
+    """The monotonic time at which it stops waiting in any case."""
+    job: object = None
+    require_running: Callable[[], object] = bool
+    """Raises if the job's handler must stop."""
+
+
+BRIEF_CALL = Borrower(max_wait=0.5)
+"""A call that has no job to stop its wait, such as a claim or a renewal."""
 
 
 @dataclass(slots=True, eq=False)
 class Request:
-    """A request for a connection, until that is returned. Without a borrower, it never waits."""
+    """A request for a connection, until that is returned."""
 
-    borrower: Borrower | None
+    borrower: Borrower
     caller: object
     """The thread or the asyncio task."""
     wakeup: Future[None] | None = None
-    waits_since: float = math.inf
+    made_at: float = field(default_factory=time.monotonic)
+    has_waited: bool = False
+    has_connection: bool = False
 
 
 class WaitingBorrowers:
@@ -81,6 +89,7 @@ class WaitingBorrowers:
         """Record that the request has a connection."""
         with self._lock:
             self._waiting.pop(request, None)
+            request.has_connection = True
             if has_connected:
                 self._connect_at = -math.inf  # the server may accept further ones
             self._wake_first()
@@ -92,46 +101,47 @@ class WaitingBorrowers:
             if not self._active and not self._idle:
                 self._waiting.clear()  # this is an outage, which each request reports itself
                 return False
-            has_left = request.waits_since != math.inf and request not in self._waiting
+            has_left = request.has_waited and request not in self._waiting
             if has_left or self._has_timed_out(request) or not self._may_wait(request):
                 return False
             self._enqueue(request)
             now = time.monotonic()
             self._connect_at = now + CONNECT_INTERVAL
-            if now - self._logged_at < LOG_INTERVAL:
+            # If the others are only connecting, this may still turn out to be an outage.
+            is_any_open = self._idle or any(one.has_connection for one in self._active.copy())
+            if not is_any_open or now - self._logged_at < LOG_INTERVAL:
                 return True
             self._logged_at = now
         log.warning(
-            "cannot open a further connection, so handlers wait for an open one: %s",
+            "cannot open a further connection, so the worker waits for an open one: %s",
             " ".join(str(refusal).split()),
         )
         return True
 
-    def remove(self, request: Request, *, has_returned: bool) -> None:
+    def remove(self, request: Request) -> None:
         """Forget a request that has returned its connection, or has failed."""
         with self._lock:
             self._active.discard(request)
             self._waiting.pop(request, None)
-            if has_returned:
+            if request.has_connection:
                 self._returned_at = time.monotonic()
             self._wake_first()
 
     def _enqueue(self, request: Request) -> None:
-        request.waits_since = min(request.waits_since, time.monotonic())
+        request.has_waited = True
         self._waiting.setdefault(request)
 
     def _may_wait(self, request: Request) -> bool:
         """A job, thread or task that already has a connection might wait for itself."""
-        if request.borrower is None:
-            return False
-        key = request.borrower.key
+        job = request.borrower.job
         return not any(
-            one.caller == request.caller or (one.borrower is not None and one.borrower.key == key)
+            one.caller == request.caller or (job is not None and one.borrower.job == job)
             for one in self._active.copy()
         )
 
     def _has_timed_out(self, request: Request) -> bool:
-        return time.monotonic() >= max(request.waits_since, self._returned_at) + MAX_WAIT
+        borrower, since = request.borrower, max(request.made_at, self._returned_at)
+        return time.monotonic() >= min(since + borrower.max_wait, borrower.deadline)
 
     def _first(self) -> Request | None:
         """Skip the requests that are connecting, which can take seconds."""

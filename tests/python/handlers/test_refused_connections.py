@@ -7,7 +7,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncRunningJob, BatchConsumer, Client, Consumer
-from pgq_sql._db import _waiting_borrowers
+from pgq_sql._db._waiting_borrowers import WaitingBorrowers
+from pgq_sql.worker._job import _borrowing
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.worker.handlers import (
@@ -64,6 +65,7 @@ class Scene:
     caplog: pytest.LogCaptureFixture
     for_worker: Client
     user: str
+    refused_jobs: list
 
     def allow_logins(self, allowed):
         self.conn.execute(f"alter role {self.user} {'login' if allowed else 'nologin'}")
@@ -76,7 +78,7 @@ class Scene:
 
     def add_waiting_job(self, payload=None, queue="q"):
         job_id = self.client.enqueue(queue, payload).job_id
-        wait_until(lambda: WARNING in self.caplog.text, WAIT_TIMEOUT)
+        wait_until(lambda: self.refused_jobs, WAIT_TIMEOUT)
         return job_id
 
     def wait_for(self, job_id, state):
@@ -85,13 +87,22 @@ class Scene:
 
 @pytest.fixture
 def scene(client, conn, admin, role, caplog, monkeypatch):
-    monkeypatch.setattr(_waiting_borrowers, "MAX_WAIT", 10 * WAIT_TIMEOUT)
+    monkeypatch.setattr(_borrowing, "MAX_WAIT", 10 * WAIT_TIMEOUT)
     dsn = role()
     user = conninfo_to_dict(dsn)["user"]
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
     conn.execute(f"grant all on notes, notes_id_seq to {user}")
+    refused_jobs, waits_after = [], WaitingBorrowers.waits_after
+
+    def record(self, request, refusal):
+        waits = waits_after(self, request, refusal)
+        if waits and request.borrower.job:
+            refused_jobs.append(request.borrower.job)
+        return waits
+
+    monkeypatch.setattr(WaitingBorrowers, "waits_after", record)
     with Client(dsn) as for_worker:
-        yield Scene(client, admin, caplog, for_worker, user)
+        yield Scene(client, admin, caplog, for_worker, user, refused_jobs)
 
 
 @in_runners("threads", "loop")
@@ -106,7 +117,7 @@ def test_a_burst_runs_on_one_connection(mode, scene, first):
         wait_until(lambda: worker.report.acked == 12, WAIT_TIMEOUT)
     assert outcomes(worker.report) == {"acked": 12}
     warnings = [text for text in scene.caplog.messages if WARNING in text]
-    assert len(warnings) <= 2  # for the connections of transactions, and for those of steps
+    assert len(warnings) <= 3  # for the pools of transactions, of steps and of the worker
     assert "is not permitted to log in" in warnings[0]
     if first == "transaction":
         order = "select array_agg(job_id order by id) from notes where text = 'written'"
@@ -131,7 +142,7 @@ def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
     scene.client.create_queue("r", max_attempts=1)
     handlers = {
         "q": handle,
-        "r": Consumer(handle, timeout=3 * SECOND if cause == "timeout" else HOUR),
+        "r": Consumer(handle, timeout=6 * SECOND if cause == "timeout" else HOUR),
     }
     options = {"concurrency": 2, "renew_interval": SECOND / 5, "drain_timeout": SECOND / 10}
     with mode.running(scene.for_worker, handlers, **options) as worker:
@@ -143,18 +154,20 @@ def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
             worker.stop()
         wait_until(lambda: notes(scene.conn, waiting), WAIT_TIMEOUT)
         note(holder, "go")
-    assert notes(scene.conn, waiting) in (["LeaseLost"], ["CancelledError"])
+    # The wait ends before the timeout, which would close a connection that the handler then has.
+    expected = {"OperationalError"} if cause == "timeout" else {"LeaseLost", "CancelledError"}
+    assert set(notes(scene.conn, waiting)) <= expected
 
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("cause", ["time limit", "last connection lost"])
 def test_the_wait_ends_with_the_refusal(mode, scene, monkeypatch, cause):
+    if cause == "time limit":
+        monkeypatch.setattr(_borrowing, "MAX_WAIT", 2.0)
     with mode.running(scene.for_worker, handle, concurrency=2):
         holder = scene.occupy_the_only_connection()
         waiting = scene.add_waiting_job()
-        if cause == "time limit":
-            monkeypatch.setattr(_waiting_borrowers, "MAX_WAIT", 0.1)
-        else:
+        if cause == "last connection lost":
             scene.conn.execute(
                 "select pg_terminate_backend(pid, 10000) from pg_stat_activity"
                 " where usename = %s and state = 'idle in transaction'",
@@ -178,7 +191,7 @@ def test_a_handler_does_not_wait_for_its_own_connection(mode, scene):
     scene.client.enqueue_many("q", [1, 2])
     report = mode.run(scene.for_worker, BatchConsumer(nests), concurrency=2)
     assert outcomes(report) == {"acked": 2}
-    assert WARNING not in scene.caplog.text
+    assert not scene.refused_jobs
 
 
 async def returns_when_told(job):
@@ -191,9 +204,9 @@ def test_the_ack_of_a_locked_job_waits_on_a_pooled_connection(mode, scene):
     """The lock also blocks the renewals, so the ack must have begun to wait before the expiry."""
     client, conn = scene.client, scene.conn
     locked = client.enqueue("q", visibility_timeout=9 * SECOND).job_id
-    with mode.running(scene.for_worker, returns_when_told) as worker:
+    conn.execute(f"alter role {scene.user} connection limit 1")
+    with mode.running(scene.for_worker, returns_when_told, concurrency=4, listen=False) as worker:
         wait_for_note(conn, locked, "started")
-        scene.allow_logins(False)
         with connect() as holder, holder.transaction(force_rollback=True):
             client.cancel(locked, conn=holder)
             note(locked, "go")

@@ -25,7 +25,7 @@ from ..._db._records import Reader, as_records, is_utf8, server_encoding, statem
 from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
-from ..._db._waiting_borrowers import Borrower
+from ..._db._waiting_borrowers import BRIEF_CALL, Borrower
 from ..._sql_interface import _capabilities
 from ..._watched_transactions._session_owners import observe_sessions
 from ..._watched_transactions._uncommitted import note_jobs
@@ -34,8 +34,8 @@ from ...models import ShardAddress
 from .._variants import async_cooperative
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
-from .handler_connections import HandlerConnections
 from .isolation import needs_transaction, queue_transaction, read_committed
+from .shared_connections import HandlerConnections, SharedConnections
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -83,7 +83,7 @@ class Database:
             self.source = PoolConnections(conninfo, self.connector.open_configured, self.sessions)
         self.current: Current | None = None
         """Returns the connection of a call that has no `conn`."""
-        self._borrower: Borrower | None = None
+        self._borrower = BRIEF_CALL
         self._listeners: dict[str, ListenerDsn] = {}
         """Kept across reconnections, so that each listener warns only once."""
         self._closed = False
@@ -154,7 +154,7 @@ class Database:
         """Return a copy that opens its connections through `connector`, for queue calls only."""
         clone, eager = self.joining(None), connector.needs_loop
         clone.connector = connector
-        clone.source = OwnConnections(
+        clone.source = SharedConnections(
             connector.open_for_worker,
             self.sessions,
             EAGER_CONNECTIONS if eager else limit,
@@ -243,8 +243,8 @@ class Database:
         if isinstance(self.source, PoolConnections):
             return self.source.connection(pool_timeout)
         if isinstance(self.source, HandlerConnections) and self.source.for_brief_calls:
-            # A caller with a timeout has no time to wait after a refusal.
-            return self.source.for_brief_calls.connection(None if pool_timeout else self._borrower)
+            borrower = BRIEF_CALL if pool_timeout else self._borrower
+            return self.source.for_brief_calls.connection(borrower)
         return self.source.connection()
 
     @asynccontextmanager

@@ -94,11 +94,13 @@ class Leases:
         with self._changed:
             return [job for job in self._jobs.values() if job._claim.needs_settlement]
 
-    def next_renewal(self, without: Iterable[HeldJob]) -> float:
-        """Return the monotonic time at which the first renewal of any other job is due."""
+    def next_call(self, without: Iterable[HeldJob]) -> float:
+        """Return the monotonic time from which the lease of any other job needs a connection."""
         with self._changed:
-            others = self._jobs.keys() - set(map(id, without))
-            return min((self._renew_at(self._jobs[key]) for key in others), default=math.inf)
+            others = [self._jobs[key] for key in self._jobs.keys() - set(map(id, without))]
+            if any(job._claim.is_final for job in others):
+                return -math.inf  # no renewal could make up for a delay of its settlement
+            return min(map(self._renew_at, others), default=math.inf)
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """Forget jobs whose claims have ended."""

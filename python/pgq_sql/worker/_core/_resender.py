@@ -149,7 +149,7 @@ class Resender:
         """
         now, jobs = time.monotonic(), [one.job for one in batch]
         longest = self._access.timings.call_timeout * 0.8
-        until = min(self._leases.next_renewal(without=jobs), now + longest)
+        until = min(self._leases.next_call(without=jobs), now + longest)
         for claim in (job._claim for job in jobs):
             # A lease that can be renewed never comes so close to its end.
             margin = min(BORROW_BEFORE, claim.length * (1 - RENEW_BY))

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from typing import Any
 
 from ..._db._waiting_borrowers import Borrower
 from ...client._internal import database_of, with_database
 from ._held_job import HeldJob, context_of, lease_lost
+
+MAX_WAIT = 30.0
+"""Seconds without a returned connection after which a handler stops waiting."""
 
 
 def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
@@ -18,7 +22,10 @@ def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
             if job.lost:
                 raise lease_lost(job, "job.lost was set while the handler waited for a connection.")
 
-    return Borrower(jobs[0].key, require_running)
+    # A timeout during a transaction closes its connection, which may be the last one. So the wait
+    # leaves the handler half of its remaining time.
+    deadline = (time.monotonic() + jobs[0]._state.times_out_at) / 2
+    return Borrower(MAX_WAIT, deadline, jobs[0].key, require_running)
 
 
 def database_for(jobs: Sequence[HeldJob]) -> Any:

@@ -159,6 +159,8 @@ class HandlerState:
     restarted_attempts: bool = False
     replayed: tuple[str, ...] = ()
     """The steps without `max_attempts` whose recorded failures this run has raised."""
+    times_out_at: float = math.inf
+    """The monotonic time of the handler's `timeout`, unless the handler runs in a child process."""
     timed_out: bool = False
     """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
     loop: Callable[[], Any] | None = None

@@ -1,4 +1,4 @@
-"""The pool from which handlers borrow if their client has a connection string."""
+"""The pools of a worker, which keep working while the server refuses new connections."""
 
 from __future__ import annotations
 
@@ -10,13 +10,33 @@ from psycopg import AsyncConnection, OperationalError
 from ..._db import _fork
 from ..._db._sessions import Sessions
 from ..._db._surplus import SurplusCloser
-from ..._db._waiting_borrowers import CHECK_INTERVAL, Borrower, Request, WaitingBorrowers
+from ..._db._waiting_borrowers import (
+    BRIEF_CALL,
+    CHECK_INTERVAL,
+    Borrower,
+    Request,
+    WaitingBorrowers,
+)
 from .._variants import async_current_caller, async_wait_for_future
 from .connections import Connect, Loan, OwnConnections
 
 
-class HandlerConnections(OwnConnections):
-    """Closes surplus connections, and shares the open ones while the server refuses new ones."""
+class SharedConnections(OwnConnections):
+    """Lets a borrower wait for an open connection if it cannot get a new one."""
+
+    def reset_in_child(self) -> None:
+        super().reset_in_child()
+        self._waiting = WaitingBorrowers(self._idle)
+
+    def connection(
+        self, borrower: Borrower = BRIEF_CALL
+    ) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
+        _fork.notice()
+        return _WaitingLoan(self, Request(borrower, async_current_caller()))
+
+
+class HandlerConnections(SharedConnections):
+    """The pool of handlers whose client has a connection string. It closes surplus connections."""
 
     def __init__(
         self,
@@ -34,14 +54,6 @@ class HandlerConnections(OwnConnections):
     def reset_in_child(self) -> None:
         super().reset_in_child()
         self._surplus = SurplusCloser(self._idle)
-        self._waiting = WaitingBorrowers(self._idle)
-
-    def connection(
-        self, borrower: Borrower | None = None
-    ) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
-        """Without a `borrower`, nothing could stop a wait, so a refusal is raised at once."""
-        _fork.notice()
-        return _WaitingLoan(self, Request(borrower, async_current_caller()))
 
     async def close(self) -> None:
         await super().close()
@@ -61,9 +73,9 @@ class HandlerConnections(OwnConnections):
 
 
 class _WaitingLoan(Loan):
-    _pool: HandlerConnections
+    _pool: SharedConnections
 
-    def __init__(self, pool: HandlerConnections, request: Request) -> None:
+    def __init__(self, pool: SharedConnections, request: Request) -> None:
         super().__init__(pool)
         self._request = request
         self._has_connected = False
@@ -74,7 +86,6 @@ class _WaitingLoan(Loan):
         while True:
             while (wakeup := waiting.begin_attempt(request)) is not None:
                 await async_wait_for_future(wakeup, CHECK_INTERVAL)
-                assert request.borrower is not None
                 request.borrower.require_running()
             try:
                 conn = await super()._take()
@@ -94,4 +105,4 @@ class _WaitingLoan(Loan):
         try:
             await super().__aexit__(kind, error, traceback)
         finally:
-            self._pool._waiting.remove(self._request, has_returned=self._conn is not None)
+            self._pool._waiting.remove(self._request)
