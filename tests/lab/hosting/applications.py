@@ -83,16 +83,15 @@ import logging
 import os
 
 from django.core.wsgi import get_wsgi_application
+from django.db import connection
 
 logging.basicConfig()
 os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
 application = get_wsgi_application()
+if connection.pool:
+    connection.pool.open(wait=True)  # for the same reason as the client's pool
 
 import urls  # Django would import it only after the fork
-from django.db import connection
-
-if connection.pool:
-    connection.pool.wait()  # as for the client's pool
 """
 
 DJANGO_IMPORTS = """
