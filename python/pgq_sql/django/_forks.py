@@ -86,7 +86,10 @@ def _leave_pool(own: Any) -> None:
         _open.detach(opened_in_child=True)  # the child may have borrowed from the pool
         for conn in idle_connections(own.pool):
             _fork.detach(conn)
-        own.pool.close(timeout=0)  # its threads exist only in the parent
+        # A thread of uWSGI can reuse the identifier of one of the pool's. Python then refuses to
+        # join "the current thread", but the pool is already closed by then.
+        with suppress(RuntimeError):
+            own.pool.close(timeout=0)  # its threads exist only in the parent
         own.close_pool()
 
 
