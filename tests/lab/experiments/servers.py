@@ -56,15 +56,13 @@ def run(options):
     if missing_programs():
         raise SystemExit("uWSGI is not installed: run `.venv/bin/pip install uwsgi`")
     totals, correct, details = Counter(), defaultdict(Counter), []
-    with open_server(options.pg) as server:
-        for write in (applications.flask, applications.django):
-            with installed_database(server) as dsn, tempfile.TemporaryDirectory() as folder:
-                application = write(Path(folder), dsn)
-                site = Site(application, Path(folder), dsn, random.Random(options.seed))
-                for web_server, counts in site.run_all(options.only):
-                    totals += counts
-                    correct[web_server][application.name] += counts[CORRECT]
-                details += site.details
+    with open_server(options.pg) as server, ThreadPoolExecutor() as pool:
+        writers = applications.flask, applications.django
+        for site, runs in pool.map(lambda write: run_site(server, write, options), writers):
+            for web_server, counts in runs:
+                totals += counts
+                correct[web_server][site.application.name] += counts[CORRECT]
+            details += site.details
         described = describe(server)
     if not correct:
         raise SystemExit(f"no run has {options.only!r} in its name")
@@ -73,6 +71,12 @@ def run(options):
         for web_server, counts in correct.items()
     }
     return Outcome(described, figures, {label: totals[label] for label in VIOLATIONS}, details)
+
+
+def run_site(server, write, options):
+    with installed_database(server) as dsn, tempfile.TemporaryDirectory() as folder:
+        site = Site(write(Path(folder), dsn), Path(folder), dsn, random.Random(options.seed))
+        return site, list(site.run_all(options.only))
 
 
 def versions():

@@ -85,7 +85,7 @@ def serving(name, log, environ):
 
     def is_ready():
         assert server.poll() is None, log.read_text()
-        with suppress(OSError):
+        with suppress(FileNotFoundError, ConnectionRefusedError):  # it is not listening yet
             answered.add(request(folder, "/pid"))
         return len(answered) >= PROCESSES
 
