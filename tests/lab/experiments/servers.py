@@ -135,7 +135,8 @@ class Site:
                 for path, body, response in sent:
                     try:
                         content = response.result()
-                    except (OSError, HTTPException):
+                    except (OSError, HTTPException) as error:
+                        print(f"{self.application.name}, {path}: {error!r}", flush=True)
                         counts[FAILED] += 1
                         continue
                     if path != self.application.dashboard:

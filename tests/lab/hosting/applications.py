@@ -110,7 +110,7 @@ def pid(request):
     return HttpResponse(os.getpid())
 
 def orders(request):
-    greet.enqueue("world")
+    greet.enqueue(request.body.decode())  # an unread body makes uWSGI reset the connection
     return HttpResponse()
 
 def joined(request):
