@@ -39,7 +39,6 @@ async def handle(job):
             await resolved(job.get_progress())
             await resolved(job.child_results())
         else:
-            await resolved(job.step("plain", lambda: None))
             async with transaction(job) as conn:
                 if job.payload == "holds":
                     note(job.job_id, "holds")
@@ -117,7 +116,7 @@ def test_a_burst_runs_on_one_connection(mode, scene, first):
         wait_until(lambda: worker.report.acked == 12, WAIT_TIMEOUT)
     assert outcomes(worker.report) == {"acked": 12}
     warnings = [text for text in scene.caplog.messages if WARNING in text]
-    assert len(warnings) <= 3  # for the pools of transactions, of steps and of the worker
+    assert len(warnings) <= 2  # for the handlers' connections, and for the worker's own
     assert "is not permitted to log in" in warnings[0]
     if first == "transaction":
         order = "select array_agg(job_id order by id) from notes where text = 'written'"
@@ -192,6 +191,18 @@ def test_a_handler_does_not_wait_for_its_own_connection(mode, scene):
     report = mode.run(scene.for_worker, BatchConsumer(nests), concurrency=2)
     assert outcomes(report) == {"acked": 2}
     assert not scene.refused_jobs
+
+
+@in_runners("threads", "loop")
+def test_a_transaction_takes_the_idle_connection_of_a_step(mode, scene):
+    async def steps_first(job):
+        await resolved(job.step("plain", lambda: None))
+        scene.allow_logins(False)
+        async with transaction(job):
+            pass
+
+    scene.client.enqueue("q")
+    assert outcomes(mode.run(scene.for_worker, steps_first)) == {"acked": 1}
 
 
 async def returns_when_told(job):

@@ -24,9 +24,22 @@ from .connections import Connect, Loan, OwnConnections
 class SharedConnections(OwnConnections):
     """Lets a borrower wait for an open connection if it cannot get a new one."""
 
+    def __init__(
+        self,
+        connect: Connect,
+        sessions: Sessions,
+        limit: int,
+        shares_with: SharedConnections | None = None,
+        **options: bool,
+    ) -> None:
+        self._waiting: WaitingBorrowers = (
+            shares_with._waiting if shares_with else WaitingBorrowers()
+        )
+        super().__init__(connect, sessions, limit, **options)
+
     def reset_in_child(self) -> None:
         super().reset_in_child()
-        self._waiting = WaitingBorrowers(self._idle)
+        self._waiting.idle_lists[id(self)] = self._idle
 
     def connection(
         self, borrower: Borrower = BRIEF_CALL
@@ -49,7 +62,7 @@ class HandlerConnections(SharedConnections):
     ) -> None:
         self.for_brief_calls = for_brief_calls
         """A second pool, which the holders of this one's connections cannot use up."""
-        super().__init__(connect, sessions, limit, blocking=blocking)
+        super().__init__(connect, sessions, limit, for_brief_calls, blocking=blocking)
 
     def reset_in_child(self) -> None:
         super().reset_in_child()
@@ -95,6 +108,13 @@ class _WaitingLoan(Loan):
             else:
                 waiting.served(request, has_connected=self._has_connected)
                 return conn
+
+    def _pop_idle(self) -> Connection[Any] | None:
+        conn = super()._pop_idle()
+        if conn is None and self._request.has_waited:
+            # The other pool's idle connections may be what has used up the server's limit.
+            conn = self._pool._waiting.pop_idle()
+        return conn
 
     def _open(self) -> Connection[Any]:
         conn = super()._open()

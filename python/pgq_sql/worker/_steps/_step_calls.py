@@ -216,8 +216,8 @@ class _NoConnection(Repeatable):
     @property
     def reason(self) -> str:
         return (
-            "gets no connection; a pool that handlers also use needs more connections than"
-            f" handlers. The last error was {one_line(self.error)}"
+            f"gets no connection ({one_line(self.error)}); if the client has a pool that handlers"
+            " also use, it needs more connections than handlers"
         )
 
 
