@@ -568,7 +568,8 @@ set local pgq_install.added_functions = '{
 "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
-"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
+"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)",
+"_starts_with_expired_job(bigint,timestamp with time zone)", "_state_names()",
 "_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
 "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
 "_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
@@ -5245,6 +5246,7 @@ begin
     '_polling_period_end(timestamp with time zone)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_stopped_attempts(integer)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
@@ -8092,6 +8094,10 @@ stable
 set search_path from current
 as $$
 begin
+  -- Until a task has handled a row, all have the same budget.
+  if _budget() -> 'spent_at' is null then
+    return (_budget_left('leases')).n = 0;
+  end if;
   return exists (
     select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
@@ -10633,6 +10639,41 @@ end
 $$;
 
 comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
+
+-- _starts_with_expired_job: returns whether the first unclaimed job of any lane of a queue has
+-- expired.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner settings are those of _maintain_for_claim.
+create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.expires_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and first_job.expires_at <= clock);
+end
+$$;
+
+comment on function _starts_with_expired_job is 'Private: returns whether the first unclaimed job of any lane of a queue has expired.';
 
 -- _sweep_bounds: returns the watermark between whose tail and head a lane is swept.
 --
@@ -38402,10 +38443,10 @@ $$;
 
 comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
--- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session has just
--- done so. It returns whether the claim may proceed.
+-- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session is doing
+-- so or has just done so. It returns whether the claim may proceed.
 --
--- Locks:  as _run_maintenance_steps.
+-- Locks:  as _try_sweep_lock and _run_maintenance_steps.
 -- Raises: nothing.
 -- Notes:  Call it if _maintenance_is_due. _set_next_maintenance needs extra_float_digits.
 create or replace function _maintain_for_claim(queue_id bigint)
@@ -38428,6 +38469,20 @@ declare
   lanes_idle boolean;
   outcome text := 'finished';
 begin
+  -- Consumers wake together, and do not see each other's watermarks until they commit. So one claim
+  -- maintains the queue. The others record nothing, because that one may roll back. A claim above
+  -- READ COMMITTED does no maintenance, and must not keep others from it.
+  if not first_or_unfinished and _is_read_committed() then
+    -- The key changes with each interval, so that an open transaction does not hold the heads back.
+    -- It is negative to differ from the keys of seconds.
+    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
+      -- Only maintenance keeps this claim from reading a whole run of expired jobs.
+      if not _starts_with_expired_job(queue_id, to_timestamp(clock)) then
+        return true;
+      end if;
+    end if;
+  end if;
+
   -- A watermark from the last interval shows that maintenance has just run. It must be from the
   -- current second, so that at least one session sweeps in each second.
   perform
@@ -38472,7 +38527,7 @@ begin
 end
 $$;
 
-comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session has just done so. It returns whether the claim may proceed.';
+comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session is doing so or has just done so. It returns whether the claim may proceed.';
 
 -- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
 -- null if it has not.
@@ -39507,6 +39562,15 @@ begin
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- Most sweeps of a claim find nothing outside the lanes, and one query shows that.
+  if not whole and _nothing_to_sweep(queue_id, _now())
+    and not exists (select from dead_scan s where s.queue_id = _sweep_queue.queue_id)
+  then
+    purged := 0::bigint;
+    stranded := 0::bigint;
+    return;
+  end if;
+
   -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
@@ -39641,6 +39705,7 @@ comment on function _sweep_whole_queue is 'Private: runs the steps that sweep an
 --         that second. A transaction keeps its first 16 such locks and only tests later ones.
 -- Raises: nothing.
 -- Notes:  The lock only saves work. Concurrent sweeps skip each other's rows.
+--         _maintain_for_claim passes negative numbers, which stand for its shorter intervals.
 create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)
 returns boolean
 language plpgsql

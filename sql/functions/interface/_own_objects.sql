@@ -30,6 +30,7 @@ begin
     '_polling_period_end(timestamp with time zone)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_stopped_attempts(integer)',
     'wait_advice()']);
   return query select 'relation', unnest(array[

@@ -1,7 +1,7 @@
--- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session has just
--- done so. It returns whether the claim may proceed.
+-- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session is doing
+-- so or has just done so. It returns whether the claim may proceed.
 --
--- Locks:  as _run_maintenance_steps.
+-- Locks:  as _try_sweep_lock and _run_maintenance_steps.
 -- Raises: nothing.
 -- Notes:  Call it if _maintenance_is_due. _set_next_maintenance needs extra_float_digits.
 create or replace function _maintain_for_claim(queue_id bigint)
@@ -24,6 +24,20 @@ declare
   lanes_idle boolean;
   outcome text := 'finished';
 begin
+  -- Consumers wake together, and do not see each other's watermarks until they commit. So one claim
+  -- maintains the queue. The others record nothing, because that one may roll back. A claim above
+  -- READ COMMITTED does no maintenance, and must not keep others from it.
+  if not first_or_unfinished and _is_read_committed() then
+    -- The key changes with each interval, so that an open transaction does not hold the heads back.
+    -- It is negative to differ from the keys of seconds.
+    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
+      -- Only maintenance keeps this claim from reading a whole run of expired jobs.
+      if not _starts_with_expired_job(queue_id, to_timestamp(clock)) then
+        return true;
+      end if;
+    end if;
+  end if;
+
   -- A watermark from the last interval shows that maintenance has just run. It must be from the
   -- current second, so that at least one session sweeps in each second.
   perform

@@ -39,6 +39,15 @@ begin
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- Most sweeps of a claim find nothing outside the lanes, and one query shows that.
+  if not whole and _nothing_to_sweep(queue_id, _now())
+    and not exists (select from dead_scan s where s.queue_id = _sweep_queue.queue_id)
+  then
+    purged := 0::bigint;
+    stranded := 0::bigint;
+    return;
+  end if;
+
   -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;

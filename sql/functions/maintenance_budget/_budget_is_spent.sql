@@ -12,6 +12,10 @@ stable
 set search_path from current
 as $$
 begin
+  -- Until a task has handled a row, all have the same budget.
+  if _budget() -> 'spent_at' is null then
+    return (_budget_left('leases')).n = 0;
+  end if;
   return exists (
     select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
