@@ -176,6 +176,39 @@ def test_a_job_of_a_light_queue_costs_about_one_claim(workers, has_delayed_job):
     assert counts["claims"] <= 1.5 * counts["jobs"]
 
 
+@pytest.mark.parametrize(("claim_commit", "bound"), [(0, 1.7), (0.005, 2.7)])
+def test_a_lost_race_causes_no_series_of_polls(claim_commit, bound):
+    """A worker that meets the winner's open claim needs one more claim to see it commit."""
+    workers, queues = 8, [f"q{n}" for n in range(20)]
+    simulation = Simulation(workers=workers, slots=8, queues=queues)
+    simulation.claim_commit = claim_commit
+    simulation.run(10)
+
+    counts = offer(simulation, 5, 10, queues)
+    assert counts["jobs"] >= 49
+    assert counts["statements"] <= bound * workers * counts["jobs"]
+
+
+def test_a_blocked_queue_beside_others_needs_one_statement_per_poll():
+    simulation = Simulation(queues="ab")
+    simulation.run(20)
+    simulation.is_blocked = True
+    simulation.enqueue("a")
+
+    counts = simulation.run(1)
+    assert counts["claims"] >= 5
+    assert counts["statements"] <= counts["claims"] + 1
+
+
+@pytest.mark.parametrize(("rate", "notifies"), [(200, True), (1000, False)])
+def test_producers_send_at_most_400_notifications_a_second(rate, notifies):
+    simulation = Simulation(slots=16)
+    offer(simulation, rate, 0.5)
+
+    notifications = offer(simulation, rate, 2)["notifications"] / 2
+    assert notifications > 0.95 * rate if notifies else notifications <= 400
+
+
 @pytest.mark.parametrize(
     ("rate", "commit", "queues", "notifies"),
     [
@@ -186,8 +219,9 @@ def test_a_job_of_a_light_queue_costs_about_one_claim(workers, has_delayed_job):
         (280, 0.005, "ab", False),
     ],
 )
-def test_producers_stop_notifying_before_their_commits_queue_up(rate, commit, queues, notifies):
+def test_without_wait_advice_slow_commits_stop_the_notifications(rate, commit, queues, notifies):
     simulation = Simulation(slots=16, queues=queues, round_trip=commit)
+    simulation.has_wait_advice = False
     offer(simulation, rate, 0.5, queues)
 
     notifications = offer(simulation, rate, 2, queues)["notifications"] / 2

@@ -9,9 +9,11 @@ from itertools import count
 from types import SimpleNamespace
 
 from pgq_sql import Consumer
+from pgq_sql.worker._core._claims import BLOCKED_PAUSE
 from pgq_sql.worker._core._messages import Poll
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
+from pgq_sql.worker._earlier_schemas._commit_time import limit_notifications
 from pgq_sql.worker._earlier_schemas._next_claim import DUE_SOON, limit_deferral
 from pgq_sql.worker._runtime._timings import Timings
 
@@ -27,12 +29,15 @@ class Simulation:
         self.now = 0.0
         self.loss, self.round_trip = loss, round_trip
         self.is_blocked = False
-        self.has_later_payload = True
+        self.has_later_payload = self.has_wait_advice = True
+        self.claim_commit = 0.0
+        """The time for which other workers see a claimed job as due but locked."""
         self.counts = Counter()
         self.longest_wait = 0.0
         """The longest time for which a job was ready while one worker had a free slot."""
         self._jobs = defaultdict(list)
         self._open_producers = Counter()
+        self._locked_until, self._running_until = Counter(), Counter()
         self._actions, self._order = [], count()
         self.workers = [SimulatedWorker(self, queues, slots) for _ in range(workers)]
 
@@ -94,15 +99,22 @@ class Simulation:
             self.longest_wait = max(self.longest_wait, self.now - max(due, free_since))
             taken.append(duration)
         self.counts["jobs"] += len(taken)
+        if taken:
+            ends_at = self.now + self.round_trip + max(taken)
+            self._running_until[request.queue] = max(self._running_until[request.queue], ends_at)
+            self._locked_until[request.queue] = self.now + self.claim_commit
         due_in = max(jobs[0][0] - self.now, 0) if jobs else None
         if self._open_producers[request.queue] and (due_in is None or due_in > COMMIT_CHECK):
             due_in = COMMIT_CHECK
         if not request.n:
-            return Poll(request, due_in=due_in, found=[request.queue])
+            has_running_job = self.now < self._running_until[request.queue]
+            return Poll(request, due_in=0 if has_running_job else due_in, found=[request.queue])
         if request.has_backlog:
             return Poll(request, [taken])
         if due_in == 0:
             return Poll(request, [taken], outcome="blocked")
+        if not taken and self.now < self._locked_until[request.queue]:
+            return Poll(request, [taken], outcome="blocked", due_in=BLOCKED_PAUSE)
         return Poll(request, [taken], outcome="idle", due_in=due_in)
 
 
@@ -140,7 +152,9 @@ class SimulatedWorker:
     def _receive(self, polls, sent_at):
         server, self._awaits_reply = self._server, False
         for poll in polls:
-            self.queues.record(server.now, poll, sent_at)
+            if poll.jobs and not server.has_wait_advice:
+                limit_notifications(self.queues.load, server.now - sent_at)
+            self.queues.record(server.now, poll)
             if not server.has_later_payload:
                 limit_deferral(self.policy(poll.request.queue))
             for duration in poll.jobs:

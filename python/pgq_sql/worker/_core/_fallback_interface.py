@@ -12,6 +12,7 @@ from .._job._settlements import Settlement
 from ._claims import Claimer
 from ._features import Feature, Features
 from ._messages import Poll, Reply
+from ._notification_load import NotificationLoad
 from ._poll_policy import PollPolicy
 from ._session import Session
 
@@ -29,6 +30,8 @@ class Fallbacks(NamedTuple):
     """Completes the empty polls that were made without the option `next_claim`."""
     limit_deferral: Callable[[PollPolicy], None]
     """Follows each poll without `LATER_PAYLOAD`."""
+    limit_notifications: Callable[[NotificationLoad, float], None]
+    """Without `WAIT_ADVICE`, receives the duration of each claim that has returned jobs."""
     replace_pause: Callable[[Settlement], None]
     """Replaces the call of `pause_group` without `PAUSES`."""
     has_lost_option: Callable[[frozenset[Feature], frozenset[Feature]], bool]

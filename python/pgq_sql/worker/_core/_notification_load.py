@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import math
 
-MAX_SHARE = 0.8
-"""The share of the time that notifying transactions, which commit one at a time, may take."""
 MAX_RATE = 400
 """The notifications per second from which polls are cheaper, however quick the commits are."""
 BURST = 10
@@ -16,17 +14,10 @@ class NotificationLoad:
     """A rate limit on the notifications of all queues together, because they take the same lock."""
 
     def __init__(self) -> None:
-        self.has_advice = False
-        """True if the schema has `wait_advice`, which replaces the estimate of a commit's time."""
-        self._commit_seconds = 0.0
-        """The duration of a recent quick claim. A commit takes no longer."""
+        self.min_spacing = 0.0
+        """Seconds between notifications that lower the limit, on a schema without `wait_advice`."""
         self._used_until = -math.inf
         """The time at which the notifications so far would have ended at the permitted rate."""
-
-    def add_claim(self, seconds: float) -> None:
-        """Record the duration of a claim that has committed a write."""
-        # The estimate rises slowly, because a slow claim need not mean slow commits.
-        self._commit_seconds = min(seconds, 1.01 * self._commit_seconds or math.inf)
 
     def add_notifications(self, now: float, count: int) -> None:
         """Record notifications that have just arrived."""
@@ -40,6 +31,4 @@ class NotificationLoad:
 
     @property
     def _spacing(self) -> float:
-        if self.has_advice:
-            return 1 / MAX_RATE
-        return max(self._commit_seconds / MAX_SHARE, 1 / MAX_RATE)
+        return max(self.min_spacing, 1 / MAX_RATE)

@@ -103,6 +103,8 @@ class Answer(NamedTuple):
     has_jobs: bool = False
     is_full: bool = False
     """True if the claim got all that it asked for."""
+    has_no_work: bool = False
+    """True if `poll_queues` has found no ready or running job, and no maintenance."""
 
 
 @dataclass(slots=True, eq=False)
@@ -163,7 +165,8 @@ class PollPolicy:
         """Whether the next poll must be a claim. Otherwise `poll_queues` can make it."""
         return (
             self.answer.has_jobs
-            or self.answer.outcome in ("again", "locked", "rejected")
+            # A blocked job is due, so `poll_queues` would only ask for the claim.
+            or self.answer.outcome in ("blocked", "again", "locked", "rejected")
             or not self.reasons <= {OUTDATED}
         )
 
@@ -269,9 +272,16 @@ class PollPolicy:
     def _next_pause(self, event: Event, answer: Answer) -> float:
         if event is TOOK_SOME or event is TOOK_UNDER_LOAD or answer.outcome == "again":
             return 0.0
+        expects_notification = self.is_listening and answer.outcome == "idle"
+        if event is EMPTY and expects_notification and self.deferral:
+            # Another worker has won the race, and its claim has committed. Only a job that is still
+            # in the queue can need a sweep.
+            if answer.has_no_work:
+                return self._doubled(self.timings.max_short_poll_pause)
+            return max(self._doubled(self.pause), self.timings.first_listening_pause)
         if event is EMPTY:
             return self._doubled(self.pause)
-        if self.is_listening and answer.outcome == "idle":
+        if expects_notification:
             # These polls let a sweep find a job that has committed behind the watermark.
             pause = min(self._doubled(self.pause), self.timings.first_listening_pause)
             return max(pause, self.deferral)
@@ -279,7 +289,7 @@ class PollPolicy:
         return self.deferral
 
     def _time_to_next_poll(self) -> float:
-        outcome, due_in, _, is_full = self.answer
+        outcome, due_in, _, is_full, _ = self.answer
         if outcome == "again" or (is_full and self.state is not LIGHT):
             return 0.0
         if outcome == "locked":

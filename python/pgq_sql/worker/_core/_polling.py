@@ -172,7 +172,7 @@ class Queues(dict[str, QueuePoller]):
             one.claim_request(jobs, may_finish, bool(settlements)) for one, jobs in claims.items()
         ]
 
-    def record(self, now: float, poll: Poll, sent_at: float) -> None:
+    def record(self, now: float, poll: Poll) -> None:
         """Pass the result of a poll to the queue's policy."""
         request = poll.request
         policy = self[request.queue].policy
@@ -184,11 +184,10 @@ class Queues(dict[str, QueuePoller]):
         elif request.n:
             has_jobs = any(poll.batches)
             answer = Answer(poll.outcome, poll.due_in, has_jobs, is_full=has_jobs and poll.more)
-            if has_jobs:
-                self.load.add_claim(now - sent_at)
         elif poll.found and poll.due_in != 0:
             # Only a claim learns whether the queue notifies.
-            answer = Answer("idle" if policy.answer.outcome == "idle" else "poll", poll.due_in)
+            notifies = policy.answer.outcome == "idle"
+            answer = Answer("idle" if notifies else "poll", poll.due_in, has_no_work=True)
         else:
             policy.found_work(request.reasons)  # if the queue is missing, the claim reports it
             return

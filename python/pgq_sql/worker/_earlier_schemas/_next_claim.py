@@ -53,6 +53,6 @@ def limit_deferral(policy: PollPolicy) -> None:
     Before schema 0007, those have the payload of ready jobs. An empty claim then does not show that
     another worker is there to take the next ready job.
     """
-    outcome, due_in, has_jobs, _ = policy.answer
+    outcome, due_in, has_jobs, *_ = policy.answer
     if outcome != "blocked" and not has_jobs and (due_in or math.inf) < DUE_SOON:
         policy.deferral = min(policy.deferral, policy.timings.short_deferral)
