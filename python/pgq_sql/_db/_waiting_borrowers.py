@@ -106,10 +106,8 @@ class WaitingBorrowers:
         with self._lock:
             self._active.discard(request)
             if not self._active and not self._has_idle:
-                self._waiting.clear()  # this is an outage, which each request reports itself
-                return False
-            has_left = request.has_waited and request not in self._waiting
-            if has_left or self._has_timed_out(request) or not self._may_wait(request):
+                return False  # no connection can return
+            if self._has_timed_out(request) or not self._may_wait(request):
                 return False
             self._enqueue(request)
             now = time.monotonic()
@@ -153,7 +151,8 @@ class WaitingBorrowers:
         """A job, thread or task that already has a connection might wait for itself."""
         job = request.borrower.job
         return not any(
-            one.caller == request.caller or (job is not None and one.borrower.job == job)
+            one.caller == request.caller
+            or (job is not None and one.borrower.job == job and one.has_connection)
             for one in self._active.copy()
         )
 

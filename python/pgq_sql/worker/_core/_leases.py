@@ -52,6 +52,7 @@ class Leases:
         """The time until which the end of any job may have gone without a notification."""
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
+        self._shortest_lease = math.inf
         self._closed = False
         access.watchdog.add(self._check_deadlines)
         self._thread = new_thread(self._run, "pgq-leases", access.watchdog.fail)
@@ -64,6 +65,7 @@ class Leases:
         shortest = min([job._claim.length for job in jobs])
         renew_at = sent_at + self._renew_after(shortest)
         with self._changed:
+            self._shortest_lease = min(self._shortest_lease, shortest)
             self._jobs.update(zip(map(id, jobs), jobs, strict=True))
             # A notification can overtake the response to the claim.
             if self._notified or sent_at < self._unheard_until:
@@ -100,7 +102,9 @@ class Leases:
             others = [self._jobs[key] for key in self._jobs.keys() - set(map(id, without))]
             if any(job._claim.is_final for job in others):
                 return -math.inf  # no renewal could make up for a delay of its settlement
-            return min(map(self._renew_at, others), default=math.inf)
+            # A claim that is in progress may add jobs.
+            unknown = time.monotonic() + self._shortest_lease * RENEW_BY
+            return min([unknown, *map(self._renew_at, others)])
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """Forget jobs whose claims have ended."""

@@ -72,7 +72,7 @@ class StepCalls:
         self.blocking = isinstance(context.client, Client)
         if context.client not in state.databases:
             state.databases[context.client] = database_of(context.client).with_codec(str, str)
-        self._database = state.databases[context.client].for_borrower(borrower_for([job]))
+        self._database = state.databases[context.client]
 
     async def pause(self, seconds: float) -> None:
         """Sleep without blocking the event loop of an async job."""
@@ -148,7 +148,7 @@ class StepCalls:
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:
         """Open a transaction. Yield its connection and a context for the application's code."""
-        async with self._borrow(self._database.borrow) as (conn, call), AsyncExitStack() as stack:
+        async with self._borrow(self._lender().borrow) as (conn, call), AsyncExitStack() as stack:
             stack.enter_context(abortable_by_timeout([self._job], call.abortable))
             setup = await accepted_setup(self._job, conn)
             await self._enter(stack, conn.transaction())
@@ -156,8 +156,12 @@ class StepCalls:
                 await resolved(conn.execute(setup, prepare=False))
             yield conn, ApplicationCode(call, conn)
 
+    def _lender(self) -> Any:
+        """Return the database for one loan, whose wait for a connection begins now."""
+        return self._database.for_borrower(borrower_for([self._job]))
+
     async def _run_alone(self, text: bytes, values: dict[str, object]) -> list[Row]:
-        borrow = partial(self._database.borrow_briefly, self._pool_timeout)
+        borrow = partial(self._lender().borrow_briefly, self._pool_timeout)
         try:
             async with self._borrow(borrow) as (own, _):
                 with translated():
