@@ -193,8 +193,8 @@ begin
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
   -- Most sweeps of a claim find nothing outside the lanes, and one query shows that.
-  if not whole and _nothing_to_sweep(queue_id, _now())
-    and not exists (select from dead_scan s where s.queue_id = _sweep_queue.queue_id)
+  if not whole and not exists (select from dead_scan s where s.queue_id = _sweep_queue.queue_id)
+    and _nothing_to_sweep(queue_id, _now())
   then
     purged := 0::bigint;
     stranded := 0::bigint;

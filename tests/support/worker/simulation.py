@@ -108,7 +108,12 @@ class Simulation:
             due_in = COMMIT_CHECK
         if not request.n:
             has_running_job = self.now < self._running_until[request.queue]
-            return Poll(request, due_in=0 if has_running_job else due_in, found=[request.queue])
+            return Poll(
+                request,
+                due_in=0 if has_running_job else due_in,
+                found=[request.queue],
+                expects_commits=True,
+            )
         if request.has_backlog:
             return Poll(request, [taken])
         if due_in == 0:

@@ -194,6 +194,7 @@ def _poll_queues(session: Session, function: str, polls: Sequence[Poll]) -> None
     for ordinal, queue, due_in in session.call(function, queues=queues):
         poll = polls[ordinal - 1]
         poll.found.append(queue)
+        poll.expects_commits = function == "poll_queues_expecting_commits"
         poll.due_in = None if due_in is None else due_in.total_seconds()
 
 

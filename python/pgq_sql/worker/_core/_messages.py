@@ -60,6 +60,8 @@ class Poll:
     """Seconds until a claim can succeed, if the server was asked and knows them."""
     found: list[str] = field(default_factory=list)
     """The queues that `poll_queues` found for the name or pattern."""
+    expects_commits: bool = False
+    """Whether the `due_in` of `poll_queues` allows for open producers."""
 
     @property
     def jobs(self) -> list[HeldJob]:

@@ -104,7 +104,7 @@ class Answer(NamedTuple):
     is_full: bool = False
     """True if the claim got all that it asked for."""
     has_no_work: bool = False
-    """True if `poll_queues` has found no ready or running job, and no maintenance."""
+    """True if `poll_queues` has found no due job or maintenance, and allows for open producers."""
 
 
 @dataclass(slots=True, eq=False)
@@ -274,7 +274,7 @@ class PollPolicy:
             return 0.0
         expects_notification = self.is_listening and answer.outcome == "idle"
         if event is EMPTY and expects_notification and self.deferral:
-            # Another worker has won the race, and its claim has committed. Only a job that is still
+            # Another claim has probably taken the job, and has committed. Only a job that is still
             # in the queue can need a sweep.
             if answer.has_no_work:
                 return self._doubled(self.timings.max_short_poll_pause)

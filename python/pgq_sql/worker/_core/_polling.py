@@ -13,7 +13,17 @@ from .._job._settlements import Settlement
 from .._options import Options
 from ._messages import SMALL_CLAIM, ClaimRequest, Poll
 from ._notification_load import NotificationLoad
-from ._poll_policy import BUSY, LIGHT, NOTIFICATIONS, NOTIFIED, SETTLING, Answer, PollPolicy, Reason
+from ._poll_policy import (
+    BUSY,
+    LIGHT,
+    NOTIFICATIONS,
+    NOTIFIED,
+    SETTLING,
+    Answer,
+    Outcome,
+    PollPolicy,
+    Reason,
+)
 
 MAX_CLAIM_SIZE = 1000
 """The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
@@ -186,8 +196,8 @@ class Queues(dict[str, QueuePoller]):
             answer = Answer(poll.outcome, poll.due_in, has_jobs, is_full=has_jobs and poll.more)
         elif poll.found and poll.due_in != 0:
             # Only a claim learns whether the queue notifies.
-            notifies = policy.answer.outcome == "idle"
-            answer = Answer("idle" if notifies else "poll", poll.due_in, has_no_work=True)
+            outcome: Outcome = "idle" if policy.answer.outcome == "idle" else "poll"
+            answer = Answer(outcome, poll.due_in, has_no_work=poll.expects_commits)
         else:
             policy.found_work(request.reasons)  # if the queue is missing, the claim reports it
             return
