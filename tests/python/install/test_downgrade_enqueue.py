@@ -8,6 +8,8 @@ import pytest
 from support.install.upgrade import migrate, value
 from support.postgres.servers import wait_for_lock
 
+pytestmark = pytest.mark.before_release
+
 
 @pytest.fixture
 def across_downgrade(conn, connect):

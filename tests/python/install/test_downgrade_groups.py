@@ -1,6 +1,10 @@
 """A downgrade to 0002 removes the limits of groups and leaves none of their jobs postponed."""
 
+import pytest
+
 from support.install.upgrade import column, migrate, value
+
+pytestmark = pytest.mark.before_release
 
 HELD = """
 select create_queue('q', group_limit => unlimited(),

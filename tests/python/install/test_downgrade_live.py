@@ -7,6 +7,8 @@ import pytest
 from support.install.upgrade import column, migrate, script, value
 from support.postgres.servers import wait_for_lock
 
+pytestmark = pytest.mark.before_release
+
 SETUP = """
     select create_queue('q'), create_queue('moved'), subscribe('t', 'q'), enqueue('moved');
     select set_remote_subscriptions(1, '{r}')"""

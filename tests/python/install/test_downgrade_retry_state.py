@@ -9,6 +9,8 @@ from pgq_sql._schema import _install
 from support.install.upgrade import migrate, script, value
 from support.postgres.servers import wait_for_lock
 
+pytestmark = pytest.mark.before_release
+
 
 @pytest.fixture
 def conn(conn):
@@ -39,7 +41,6 @@ def test_downgrade_is_rejected_while_the_progress_lacks_the_count(conn, progress
         "ack(1, 1)",
     ],
 )
-@pytest.mark.sample(2)
 def test_downgrade_deletes_a_state_that_no_live_job_needs(conn, call):
     conn.execute("select save_retry_state(1, 1, 2, '1', 'error')")
     conn.execute(f"select {call}")

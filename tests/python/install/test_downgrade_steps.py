@@ -10,6 +10,8 @@ from pgq_sql._schema import _install
 from support.install.upgrade import migrate, script, value
 from support.postgres.servers import wait_for_lock
 
+pytestmark = pytest.mark.before_release
+
 
 @pytest.fixture
 def conn(conn):

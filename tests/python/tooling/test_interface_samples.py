@@ -15,8 +15,18 @@ from pgq_sql import Client
 from pgq_sql.testing import drain
 from support.commands.cli import pgq, pgq_json
 
+OLDEST, *INTERMEDIATE, LATEST = sorted(
+    (path for path in FOLDER.iterdir() if path.is_dir()), key=lambda one: version_numbers(one.name)
+)
+
 pytestmark = pytest.mark.parametrize(
-    "folder", sorted(path for path in FOLDER.iterdir() if path.is_dir()), ids=lambda one: one.name
+    "folder",
+    [
+        OLDEST,
+        *(pytest.param(one, marks=pytest.mark.before_release) for one in INTERMEDIATE),
+        LATEST,
+    ],
+    ids=lambda one: one.name,
 )
 
 exact = partial(json.loads, parse_float=Decimal)
