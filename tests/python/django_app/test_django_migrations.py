@@ -144,7 +144,7 @@ def test_another_app_can_use_the_schema_until_its_migration_is_reversed(project,
     assert _install.installed(conn) == "0001"
 
 
-def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, database, conn):
+def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, conn):
     new_project.script(f"""{START}
         for name in {RELEASES!r}:
             for backwards in (False, True):
@@ -162,10 +162,7 @@ def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, database, c
     assert "would delete the jobs" in run(RELEASES[:1], True, fails=True).err
     migrated.execute("select pgq_sql.drop_queue('q', force => true)")
     run(RELEASES[1:], False)
-    _install.migrate(database, schema="stepwise", to=RELEASES[0])
-    for release in RELEASES[1:]:
-        _install.migrate(database, schema="stepwise", to=release)
-    assert catalog.read(migrated) == catalog.read(conn, "stepwise")
+    assert catalog.read(migrated) == catalog.read(conn)
     run(RELEASES[::-1], True)
     assert catalog.leftovers(migrated) == {}
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from support.schema.catalog import Catalog
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def bindir(pytestconfig: pytest.Config) -> Path:
     found = programs(pytestconfig.stash[CHOICE])
     if found is None:
@@ -178,14 +178,21 @@ def test_the_file_of_changes_dumps_like_a_new_installation(server, conn, databas
         assert dump_entries(dsn, bindir) == dump_entries(database, bindir)
 
 
+@pytest.fixture(scope="module")
+def dump_after_every_release(server, bindir):
+    with server.database() as name:
+        alembic(dsn := server.dsn(name, server.owner), "upgrade", "head")
+        return dump_entries(dsn, bindir)
+
+
 @pytest.mark.parametrize("method", ["pgq migrate", "pgq sql", "plain SQL"])
 @pytest.mark.one_version
-def test_a_script_installs_what_the_releases_do(method, server, empty_database, bindir, tmp_path):
+def test_a_script_installs_what_the_releases_do(
+    method, dump_after_every_release, empty_database, bindir, tmp_path
+):
     """A script creates the current definitions directly, while Alembic runs every release."""
     INSTALL_METHODS[method].up(empty_database, "pgq_sql", tmp_path)
-    with server.database() as name:
-        alembic(migrated := server.dsn(name, server.owner), "upgrade", "head")
-        assert dump_entries(empty_database, bindir) == dump_entries(migrated, bindir)
+    assert dump_entries(empty_database, bindir) == dump_after_every_release
 
 
 def sort_grants(entry: str) -> str:

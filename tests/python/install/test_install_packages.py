@@ -146,7 +146,7 @@ def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None
         "    pgq_client.enqueue('mails', 1)\n"
         "    assert_enqueued(pgq_client, 'mails', payload=1)\n"
         "    assert drain(pgq_client, {'mails': lambda job: None}).acked == 1\n"
-        f"    assert not _pgq_sql_pytest.__file__.startswith({str(ROOT)!r})\n"
+        f"    assert not _pgq_sql_pytest.__file__.startswith({str(ROOT) + os.sep!r})\n"
     )
     result = environment.run("python", "-m", "pytest", "-q", f"--pgq-dsn={server.dsn()}").out
     assert "1 passed" in result

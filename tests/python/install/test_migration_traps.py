@@ -165,7 +165,7 @@ def test_the_schema_is_created_before_the_version_table() -> None:
 
 
 def test_the_version_table_is_in_our_schema(empty_database: str) -> None:
-    alembic(empty_database, "upgrade", "head")
+    alembic(empty_database, "upgrade", _releases.FIRST)
     with psycopg.connect(empty_database) as conn:
         tables = conn.execute("select relnamespace::regnamespace::text from pg_class"
                               " where relname = 'alembic_version'").fetchall()  # fmt: skip
@@ -202,9 +202,9 @@ def test_a_percent_sign_in_the_connection_string(server: Server) -> None:
     with server.admin() as admin:
         admin.execute(sql.SQL("create database {}").format(sql.Identifier(name)))
         try:
-            alembic(dsn, "upgrade", "head")
+            alembic(dsn, "upgrade", _releases.FIRST)
             with psycopg.connect(dsn) as conn:
-                assert _install.installed(conn) == NEWEST
+                assert _install.installed(conn) == _releases.FIRST
         finally:
             admin.execute(sql.SQL("drop database {} with (force)").format(sql.Identifier(name)))
 
@@ -267,6 +267,8 @@ def test_an_unknown_option(empty_database: str) -> None:
 
 
 def test_alembic_ini_works_from_another_folder(empty_database: str, tmp_path: Path) -> None:
-    alembic(empty_database, "-c", str(ROOT / "alembic.ini"), "upgrade", "head", cwd=tmp_path)
+    alembic(
+        empty_database, "-c", str(ROOT / "alembic.ini"), "upgrade", _releases.FIRST, cwd=tmp_path
+    )
     with psycopg.connect(empty_database) as conn:
-        assert _install.installed(conn) == NEWEST
+        assert _install.installed(conn) == _releases.FIRST

@@ -37,6 +37,15 @@ def empty(empty_database):
         yield conn
 
 
+from_previous = pytest.mark.parametrize("release", [PREVIOUS])
+
+
+@pytest.fixture
+def previous(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
+        yield conn
+
+
 def test_the_caller_keeps_its_transaction_and_settings(empty):
     empty.execute("set search_path = public; set lock_timeout = 0")
     before = column(empty, SETTINGS)
@@ -60,17 +69,17 @@ def test_an_installation_sends_no_notices(empty):
     assert notices == []
 
 
-def test_an_upgrade_rolls_back_and_can_be_repeated(empty):
-    migrate(empty, PREVIOUS)
-    empty.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
-    settings, old = column(empty, SETTINGS), catalog.read(empty)
+@from_previous
+def test_an_upgrade_rolls_back_and_can_be_repeated(previous):
+    previous.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
+    settings, old = column(previous, SETTINGS), catalog.read(previous)
     with pytest.raises(psycopg.errors.DivisionByZero):
-        empty.execute(UPGRADE + b"select 1 / 0;")
-    assert catalog.read(empty) == old
-    empty.execute(UPGRADE)
-    assert column(empty, SETTINGS) == settings
-    assert value(empty, "select pgq_sql.schema_version()") == NEWEST
-    assert value(empty, "select payload from pgq_sql.claim('q', 'w')") == 7
+        previous.execute(UPGRADE + b"select 1 / 0;")
+    assert catalog.read(previous) == old
+    previous.execute(UPGRADE)
+    assert column(previous, SETTINGS) == settings
+    assert value(previous, "select pgq_sql.schema_version()") == NEWEST
+    assert value(previous, "select payload from pgq_sql.claim('q', 'w')") == 7
 
 
 def test_the_upgrade_has_only_the_changed_functions():
@@ -80,28 +89,28 @@ def test_the_upgrade_has_only_the_changed_functions():
     assert defined == changed
 
 
-def test_the_upgrade_warns_of_the_edits_that_it_keeps(empty):
-    migrate(empty, PREVIOUS)
-    empty.execute("""
+@from_previous
+def test_the_upgrade_warns_of_the_edits_that_it_keeps(previous):
+    previous.execute("""
         alter function pgq_sql.next_runs set jit = on;
         drop function pgq_sql.pause_children;
         alter function pgq_sql.schema_version set jit = on""")
     notices = []
-    empty.add_notice_handler(lambda notice: notices.append(notice.message_primary))
-    empty.execute(UPGRADE)
+    previous.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    previous.execute(UPGRADE)
     (warning,) = notices
     assert "edited or dropped functions: next_runs, pause_children." in warning
-    reported = column(empty, warning.partition("run: ")[2])
+    reported = column(previous, warning.partition("run: ")[2])
     assert sorted(one.partition("(")[0] for one in reported) == ["next_runs", "pause_children"]
 
 
-def test_an_error_does_not_quote_the_script(empty_database, empty):
-    migrate(empty, PREVIOUS)
-    empty.execute("set lock_timeout = '50ms'")
-    with psycopg.connect(empty_database) as other:
+@from_previous
+def test_an_error_does_not_quote_the_script(old_database, previous):
+    previous.execute("set lock_timeout = '50ms'")
+    with psycopg.connect(old_database) as other:
         other.execute("lock table pgq_sql.job")
         with pytest.raises(psycopg.errors.LockNotAvailable, match="could not lock") as error:
-            empty.execute(UPGRADE)
+            previous.execute(UPGRADE)
     assert "raise lock_timeout" in error.value.diag.message_hint
     assert len(str(error.value)) < 1000
 

@@ -125,12 +125,13 @@ def test_an_upgraded_role_has_the_privileges_of_a_new_one(release, old_database,
         assert not {"purge_queue", "_early_objects", "job"} & allowed
 
 
-def test_upgrade_with_the_file_of_changes(empty_database, conn, role):
-    _install.migrate(empty_database, to=PREVIOUS)
-    before = add_application(conn, role)
-    conn.execute(plain_sql.upgrade())
-    assert application(conn) == before
-    assert_healthy(conn)
+@pytest.mark.parametrize("release", [PREVIOUS])
+def test_upgrade_with_the_file_of_changes(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
+        before = add_application(conn, "pg_monitor")
+        conn.execute(plain_sql.upgrade())
+        assert application(conn) == before
+        assert_healthy(conn)
 
 
 @pytest.mark.parametrize("route", ["pgq migrate", "alembic", "plain SQL"])

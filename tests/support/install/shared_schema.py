@@ -32,14 +32,14 @@ def application(conn):
     with conn.transaction(force_rollback=True):
         # The reader of the catalog expects this table.
         conn.execute("create table if not exists pgq_sql.alembic_version (version_num text)")
-        found = catalog.read(conn)
+        found = catalog.read(conn, containing="app_")
     del found["version_table"]
     objects = {
         (section, name): value
         for section, entries in found.items()
         for name, value in entries.items()
-        if "app_" in name
     }
+    assert objects
     # A function without an access list has these privileges.
     for (section, _), value in objects.items():
         if section == "functions" and value["acl"] == ["<owner>=X/<owner>", "=X/<owner>"]:

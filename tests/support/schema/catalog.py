@@ -110,8 +110,11 @@ SECTIONS: dict[str, LiteralString] = {
 }
 
 
-def read(conn: Connection, schema: str = "pgq_sql") -> Catalog:
-    """Return a schema's objects by section and name, or {} if the schema does not exist."""
+def read(conn: Connection, schema: str = "pgq_sql", *, containing: str = "") -> Catalog:
+    """Return a schema's objects by section and name, or {} if the schema does not exist.
+
+    `containing` selects the objects with that text in their names, which saves time.
+    """
     with conn.transaction(force_rollback=True):
         # Names in the schema are then printed unqualified, and all others qualified.
         conn.execute(sql.SQL("set local search_path = {}").format(sql.Identifier(schema)))
@@ -125,7 +128,8 @@ def read(conn: Connection, schema: str = "pgq_sql") -> Catalog:
         oid, name, owner = found
         catalog: Catalog = {}
         for section, query in SECTIONS.items():
-            rows = conn.execute(query, {"schema": oid}).fetchall()
+            selected = f"select * from ({query}) s(key, value) where strpos(key, %(part)s) > 0"
+            rows = conn.execute(selected, {"schema": oid, "part": containing}).fetchall()
             catalog[section] = {key: _general(value, name, owner) for key, value in sorted(rows)}
             assert len(catalog[section]) == len(rows), f"a key in {section} is not unique"
         version_table = sql.SQL("select version_num from {}.alembic_version order by 1")
