@@ -226,15 +226,19 @@ def _install(start: str, end: str, restored: Collection[str]) -> Iterator[str]:
     for key in sorted(new, key=lambda key: key.kind == "comment"):
         statements[key.subject].append(_with_signature(new[key], new))
     replaced = {key for key in new if key.kind != "comment" and new[key] != old.get(key)}
-    for key in in_creation_order(new):
+
+    def condition_of(key: Key) -> str | None:
         if key in replaced:
-            yield from statements[key]
-        elif key.kind not in restored:
-            continue
-        elif key.kind == "view":
-            yield _when(f"to_regclass('{key.name}') is null", statements[key])
-        else:
-            yield _when(f"{_COMMITTED} = '{start}'", statements[key])
+            return None
+        if key.kind == "view":
+            return f"to_regclass('{key.name}') is null"
+        return f"{_COMMITTED} = '{start}'"
+
+    keys = (key for key in in_creation_order(new) if key in replaced or key.kind in restored)
+    # Neighbours share one IF, because PL/pgSQL counts the lines of the block again for each IF.
+    for condition, neighbours in groupby(keys, key=condition_of):
+        texts = [text for key in neighbours for text in statements[key]]
+        yield from texts if condition is None else [_when(condition, texts)]
     for key in new:
         if key.subject not in replaced and new[key] != old.get(key):
             yield _with_signature(new[key], new)
@@ -255,9 +259,10 @@ def _drop_retired(release: str) -> Iterator[str]:
     transaction passes through. After an upgrade by several releases, more than the retired
     functions therefore stay until the next upgrade.
     """
+    still_installed = retired(release).keys()
     for older in path()[1 : path().index(release)]:
         later = path()[path().index(older) + 1 : path().index(release) + 1]
-        kept = {key for each in later for key in definitions(each)} | retired(release).keys()
+        kept = {key for each in later for key in definitions(each)} | still_installed
         if drops := list(_drop(older, kept)):
             yield _when(f"{_COMMITTED} = any ('{{{','.join([BASE, *later])}}}')", drops)
 
