@@ -32,14 +32,14 @@ class SharedConnections(OwnConnections):
         shares_with: SharedConnections | None = None,
         **options: bool,
     ) -> None:
-        self._waiting: WaitingBorrowers = (
-            shares_with._waiting if shares_with else WaitingBorrowers()
+        self._borrowers: WaitingBorrowers = (
+            shares_with._borrowers if shares_with else WaitingBorrowers()
         )
         super().__init__(connect, sessions, limit, **options)
 
     def reset_in_child(self) -> None:
         super().reset_in_child()
-        self._waiting.idle_lists[id(self)] = self._idle
+        self._borrowers.idle_lists[id(self)] = self._idle
 
     def connection(
         self, borrower: Borrower = BRIEF_CALL
@@ -94,7 +94,7 @@ class _WaitingLoan(Loan):
         self._has_connected = False
 
     async def _take(self) -> AsyncConnection[Any]:
-        waiting, request = self._pool._waiting, self._request
+        waiting, request = self._pool._borrowers, self._request
         waiting.add(request)
         while True:
             while (wakeup := waiting.begin_attempt(request)) is not None:
@@ -113,7 +113,7 @@ class _WaitingLoan(Loan):
         conn = super()._pop_idle()
         if conn is None and self._request.has_waited:
             # The other pool's idle connections may be what has used up the server's limit.
-            conn = self._pool._waiting.pop_idle()
+            conn = self._pool._borrowers.pop_idle()
         return conn
 
     async def _open(self) -> AsyncConnection[Any]:
@@ -125,4 +125,4 @@ class _WaitingLoan(Loan):
         try:
             await super().__aexit__(kind, error, traceback)
         finally:
-            self._pool._waiting.remove(self._request)
+            self._pool._borrowers.remove(self._request)
