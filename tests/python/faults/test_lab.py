@@ -115,8 +115,9 @@ def test_the_experiments_require_every_claim_path_and_no_other():
 
 def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
     monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr("lab.hosting.web_servers.UWSGI", None)
 
-    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"alerts", "windows"}
+    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"alerts", "servers", "windows"}
     assert "windows is skipped. Not installed: wine" in capsys.readouterr().out
     with pytest.raises(SystemExit, match="not installed: wine"):
         main(["windows"])

@@ -41,7 +41,7 @@ def test_an_application_in_the_schema_of_a_shard_is_not_routed(router_server, da
     with router_server.database() as name, router_server.admin(name) as routed:
         router.install(router_server.dsn(name), database)
         assert routed.execute("select pgq_sql.create_queue('q')").fetchone() == (True,)
-        assert application(routed) == {}
+        assert application(routed, may_be_absent=True) == {}
 
 
 def test_an_upgrade_leaves_an_added_function_closed(router_server, database):

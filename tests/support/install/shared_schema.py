@@ -27,7 +27,7 @@ def add_application(conn, role):
     return application(conn)
 
 
-def application(conn):
+def application(conn, *, may_be_absent=False):
     """Return the definitions and privileges of the application's objects."""
     with conn.transaction(force_rollback=True):
         # The reader of the catalog expects this table.
@@ -39,7 +39,7 @@ def application(conn):
         for section, entries in found.items()
         for name, value in entries.items()
     }
-    assert objects
+    assert objects or may_be_absent
     # A function without an access list has these privileges.
     for (section, _), value in objects.items():
         if section == "functions" and value["acl"] == ["<owner>=X/<owner>", "=X/<owner>"]:
