@@ -22,20 +22,22 @@ select callable.n from (
     and pg_catalog.has_function_privilege(p.oid, 'execute')
 ) callable"""
 
+# The connection sources that have the functions. Each job has its own copy of the `Database`.
 # Their absence is not remembered: after an upgrade, another worker may save a state at once.
-_with_functions: WeakSet[Database] = WeakSet()
+_with_functions: WeakSet[object] = WeakSet()
 
 
 def select_retry_state(database: Database, query: str, values: Values) -> list[Row] | None:
     """Run a query that reads a retry state. Return None if the schema or role lacks a function."""
-    if database in _with_functions:
+    may_fail = database.current is None  # otherwise a failed query could abort a test's transaction
+    if may_fail and database.source in _with_functions:
         try:
             return database.select(None, query, values)
         except (VersionMismatch, UndefinedFunction, NotAllowed):
-            _with_functions.discard(database)  # a downgrade or a revoked privilege
+            _with_functions.discard(database.source)  # a downgrade or a revoked privilege
     names: Values = {"schema": database.schema, "functions": " ".join(_FUNCTIONS)}
     if database.select(None, _COUNT_CALLABLE, names) != [(len(_FUNCTIONS),)]:
         return None
-    if database.current is None:  # otherwise a failed query could abort a test's transaction
-        _with_functions.add(database)
+    if may_fail:
+        _with_functions.add(database.source)
     return database.select(None, query, values)
