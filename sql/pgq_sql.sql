@@ -234,9 +234,9 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_advice_state()", "_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()",
-"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
-"_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
+"_advice_observations()", "_advice_state()", "_align_window(bigint,interval,interval)",
+"_all_lanes()", "_apply_grants()", "_apply_import()", "_apply_item(job_request,jsonb)",
+"_apply_job_options(queue,jsonb)", "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
 "_apply_schedule_edit(schedule,schedule)", "_apply_storage(boolean)", "_argument_forms(text)",
@@ -297,7 +297,7 @@ set local pgq_install.added_functions = '{
 "_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
-"_claim_made_progress(bigint)",
+"_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
 "_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
@@ -397,19 +397,21 @@ set local pgq_install.added_functions = '{
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
-"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_outbox_job(integer,jsonb)",
-"_is_own_function(text)", "_is_parked(smallint)", "_is_paused(bigint,boolean)",
-"_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
-"_is_queue_pattern(text)", "_is_read_committed()",
-"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
-"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
-"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
-"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_maintained_by_others(bigint)", "_is_number_between(jsonb,numeric,numeric,boolean)",
+"_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
+"_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
+"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
+"_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
+"_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
+"_is_superseded(bigint)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
+"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
+"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
 "_is_valid_key(text)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
-"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_job_bytes(bigint)",
+"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
+"_job_bytes(bigint)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -441,7 +443,7 @@ set local pgq_install.added_functions = '{
 "_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
 "_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
 "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
-"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)",
+"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
 "_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
@@ -539,7 +541,7 @@ set local pgq_install.added_functions = '{
 "_run_maintenance_steps(bigint,boolean,boolean)",
 "_run_time(timestamp with time zone,interval,timestamp with time zone)",
 "_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
-"_sample_queues()", "_scan_dead_letters(bigint,integer)",
+"_sample_queues()", "_sampling_lock_key(bigint)", "_scan_dead_letters(bigint,integer)",
 "_scan_in_order(queue,integer,boolean,integer,boolean)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
 "_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
@@ -5232,18 +5234,24 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_advice_observations()',
     '_advice_state()',
+    '_claim_must_maintain(bigint,boolean)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_early_objects()',
     '_ended_transactions()',
+    '_is_maintained_by_others(bigint)',
+    '_is_worker_label(text)',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
+    '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_sampling_lock_key(bigint)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
@@ -10645,7 +10653,7 @@ comment on function _restore_queue_lanes is 'Private: adds each missing lane of 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner settings are those of _maintain_for_claim.
+-- Notes:  The planner settings are those of _claim_jobs.
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -38349,6 +38357,58 @@ return interval '3 seconds';
 
 comment on function _expiry_overlap is 'Private: how far before _expiry_checked_at a search for expired jobs starts, to find the jobs of producers that were still open then.';
 
+-- _is_maintained_by_others: returns whether a claim can skip the maintenance that is due, because
+-- another session is maintaining the queue or has just done so.
+--
+-- Locks:  as _try_sweep_lock. That lock makes other claims leave the maintenance to this one.
+-- Raises: nothing.
+-- Notes:  The planner settings are those of the caller. _set_next_maintenance needs
+--         extra_float_digits.
+create or replace function _is_maintained_by_others(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+begin
+  -- Only this session knows that it has left work, and a new session may claim only once.
+  if _next_maintenance_at(queue_id) = 0 then
+    return false;
+  end if;
+
+  -- Consumers wake together, and do not see each other's watermarks until they commit. The key of
+  -- the lock changes with each interval, so that an open transaction does not hold the heads back.
+  -- It is negative to differ from the keys of seconds. A claim above READ COMMITTED does no
+  -- maintenance, and must not keep others from it.
+  if _is_read_committed() then
+    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
+      -- Maintenance stays due in this session, because the other one may roll back.
+      return true;
+    end if;
+  end if;
+
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval()
+        and clock + _maintenance_interval();
+  if not found then
+    return false;
+  end if;
+  perform _set_next_maintenance(queue_id, clock + _maintenance_interval());
+  return true;
+end
+$$;
+
+comment on function _is_maintained_by_others is 'Private: returns whether a claim can skip the maintenance that is due, because another session is maintaining the queue or has just done so.';
+
 -- _jobs_checked_past_head: how many jobs from a lane's head a claim checks for expired leases.
 --
 -- Locks:  none.
@@ -38443,12 +38503,12 @@ $$;
 
 comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
--- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session is doing
--- so or has just done so. It returns whether the claim may proceed.
+-- _maintain_for_claim: runs the bounded maintenance of one queue, and returns whether the claim
+-- may proceed.
 --
--- Locks:  as _try_sweep_lock and _run_maintenance_steps.
+-- Locks:  as _run_maintenance_steps.
 -- Raises: nothing.
--- Notes:  Call it if _maintenance_is_due. _set_next_maintenance needs extra_float_digits.
+-- Notes:  Call it if _claim_must_maintain. _set_next_maintenance needs extra_float_digits.
 create or replace function _maintain_for_claim(queue_id bigint)
 returns boolean
 language plpgsql
@@ -38462,40 +38522,12 @@ set extra_float_digits = 1
 as $$
 declare
   clock constant double precision := date_part('epoch', _now());
-  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
   -- A session's first call in each second sweeps.
   sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
   next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
   outcome text := 'finished';
 begin
-  -- Consumers wake together, and do not see each other's watermarks until they commit. So one claim
-  -- maintains the queue. The others record nothing, because that one may roll back. A claim above
-  -- READ COMMITTED does no maintenance, and must not keep others from it.
-  if not first_or_unfinished and _is_read_committed() then
-    -- The key changes with each interval, so that an open transaction does not hold the heads back.
-    -- It is negative to differ from the keys of seconds.
-    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
-      -- Only maintenance keeps this claim from reading a whole run of expired jobs.
-      if not _starts_with_expired_job(queue_id, to_timestamp(clock)) then
-        return true;
-      end if;
-    end if;
-  end if;
-
-  -- A watermark from the last interval shows that maintenance has just run. It must be from the
-  -- current second, so that at least one session sweeps in each second.
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at)
-      between greatest(clock, _sweep_second(clock)) - _maintenance_interval() and next_at;
-  if found and not first_or_unfinished then
-    perform _set_next_maintenance(queue_id, next_at);
-    return true;
-  end if;
-
   -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
   select count(*) <= 1 + _max_drained_lanes() and not bool_or(
     (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
@@ -38513,7 +38545,10 @@ begin
     outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
   end if;
 
-  if outcome <> 'finished' then
+  if outcome = 'sweep locked' then
+    -- Maintenance stays due, because the session that sweeps may roll back.
+    return true;
+  elsif outcome <> 'finished' then
     perform _record_unfinished_maintenance(queue_id);
     -- A claim that starts within a run of expired jobs would read the rest of the run.
     return outcome <> 'head behind';
@@ -38527,7 +38562,7 @@ begin
 end
 $$;
 
-comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session is doing so or has just done so. It returns whether the claim may proceed.';
+comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, and returns whether the claim may proceed.';
 
 -- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
 -- null if it has not.
@@ -39088,7 +39123,8 @@ comment on function _requeue_swept_jobs is 'Private: gives retryable and late jo
 -- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back with a warning,
 --         and the claim continues.
 -- Notes:  Returns `head behind` if a head is still within a run of expired jobs, `unfinished` if
---         the next claim should continue other work, and otherwise `finished`.
+--         the next claim should continue other work, `sweep locked` if another transaction is
+--         sweeping, and otherwise `finished`.
 create or replace function _run_maintenance_steps(
   queue_id bigint,
   sweep_due boolean,
@@ -39108,6 +39144,7 @@ declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
   head_is_behind boolean;
+  is_sweep_locked boolean := false;
   unfinished boolean := false;
   failure text;
 begin
@@ -39145,14 +39182,19 @@ begin
     failure := sqlerrm;
   end;
 
-  if (sweep_due or exists (
+  if not sweep_due then
+    sweep_due := exists (
       select
       from lane l
       cross join _watermark(l.id) m
       where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and _lane_sweep_is_due(m, clock)))
-    and _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)))
-  then
+        and _lane_sweep_is_due(m, clock));
+  end if;
+  if sweep_due then
+    is_sweep_locked := not _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)));
+  end if;
+
+  if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
@@ -39180,7 +39222,8 @@ begin
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
-  return case when unfinished then 'unfinished' else 'finished' end;
+  return case
+    when is_sweep_locked then 'sweep locked' when unfinished then 'unfinished' else 'finished' end;
 end
 $$;
 
@@ -39705,7 +39748,7 @@ comment on function _sweep_whole_queue is 'Private: runs the steps that sweep an
 --         that second. A transaction keeps its first 16 such locks and only tests later ones.
 -- Raises: nothing.
 -- Notes:  The lock only saves work. Concurrent sweeps skip each other's rows.
---         _maintain_for_claim passes negative numbers, which stand for its shorter intervals.
+--         _is_maintained_by_others passes negative numbers, which stand for shorter intervals.
 create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)
 returns boolean
 language plpgsql
@@ -39957,7 +40000,7 @@ return floor(unix_time + _maintenance_interval());
 
 comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
 
--- _maintenance_is_due: returns whether a claim must call _maintain_for_claim.
+-- _maintenance_is_due: returns whether this session's next maintenance of a queue is due.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -39970,7 +40013,7 @@ stable
 return width_bucket(
   _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
 
-comment on function _maintenance_is_due is 'Private: returns whether a claim must call _maintain_for_claim.';
+comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
 -- _record_unfinished_maintenance: makes this session's next claim from a queue continue its
 -- maintenance.
@@ -39997,6 +40040,21 @@ stable
 return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
 
 comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
+
+-- _claim_must_maintain: returns whether a claim maintains its queue, unless another session does.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `defers` is the option defer_maintenance. It skips the maintenance between the sweeps of
+--         two seconds, which only advances the heads.
+create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
+returns boolean
+language sql
+volatile
+return _maintenance_is_due(queue_id, _now())
+  and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
+
+comment on function _claim_must_maintain is 'Private: returns whether a claim maintains its queue, unless another session does.';
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
@@ -43709,41 +43767,47 @@ $$;
 
 comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
--- _advice_state: returns what the session's earlier calls of wait_advice have observed.
+-- _advice_observations: returns what the session's earlier calls of wait_advice have observed.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Times are in seconds since 1970. All columns are null before the first call.
 --         * asked_at: the last call;
 --         * sampled_since: the first call after a silence or after polling;
+--         * sampling_key: the sampling lock, if the session holds it;
+--         * polled_since: the first advice to poll after a longer time without any;
 --         * polled_until: when the last advice to poll expired;
 --         * waited: the total wait for the lock of NOTIFY since a call last found no waiter;
 --         * counted_at, counted: the start of the current measurement of _ended_transactions;
---         * held_key: the polling lock, if the session holds it;
+--         * held_key, held_until: the polling lock, if the session holds it, and until when;
 --         * contended_rate: the transactions per second before the session took that lock.
-create or replace function _advice_state()
+--         The planner inlines this function.
+create or replace function _advice_observations()
 returns table (
   asked_at numeric,
   sampled_since numeric,
+  sampling_key bigint,
+  polled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
   counted bigint,
   held_key bigint,
+  held_until numeric,
   contended_rate numeric
 )
 language sql
 stable
-set search_path from current
 as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
-    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_since numeric,
+    polled_until numeric, waited numeric, counted_at numeric, counted bigint, held_key bigint,
+    held_until numeric, contended_rate numeric)
 $$;
 
-comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
 
 -- _awaits_commit: returns whether a queue may get jobs from a commit that sends no notification.
 --
@@ -44084,7 +44148,21 @@ return date_bin('30 s', clock, 'epoch') + interval '30 s';
 
 comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
 
--- _set_advice_state: stores a row of _advice_state for the session's next call of wait_advice.
+-- _sampling_lock_key: returns the key of the advisory lock that selects one consumer to read
+-- pg_locks in the interval with this number.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The sign separates these keys from those of _polling_lock_key.
+create or replace function _sampling_lock_key(interval_number bigint)
+returns bigint
+language sql
+stable
+return hashfloat8extended(-interval_number::double precision, 'worker_report'::regclass::bigint);
+
+comment on function _sampling_lock_key is 'Private: returns the key of the advisory lock that selects one consumer to read pg_locks in the interval with this number.';
+
+-- _set_advice_state: stores a row of _advice_observations for the session's next wait_advice.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -44094,7 +44172,7 @@ language sql
 volatile
 return set_config(_setting_name('advice'), state::text, false);
 
-comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+comment on function _set_advice_state is 'Private: stores a row of _advice_observations for the session''s next wait_advice.';
 
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
@@ -44289,12 +44367,14 @@ $comment$;
 -- wait_advice: tells an idle consumer to poll instead of listening while commits wait for the lock
 -- of NOTIFY.
 --
--- Locks:  tries the polling lock exclusively, and keeps it until a later call or the session's end.
+-- Locks:  tries the sampling lock and the polling lock exclusively, and keeps them until a later
+--         call or the session's end.
 -- Raises: nothing.
 -- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
 --         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
 --         Polling removes the waiters, so their absence cannot end it. It ends when the server's
---         transactions have become much rarer, or else with the period.
+--         transactions have become much rarer, after a time that grows while the contention
+--         returns, or else with the period.
 create or replace function wait_advice()
 returns table (poll_ms integer, valid_ms integer)
 language plpgsql
@@ -44307,6 +44387,8 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
+  first_polling constant numeric := 2.0;
+  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
@@ -44314,18 +44396,29 @@ declare
   clock constant timestamptz := _now();
   asked_at constant numeric := extract(epoch from clock);
   polling_key constant bigint := _polling_lock_key(clock);
+  sampling_key constant bigint := _sampling_lock_key(floor(asked_at / sample_pause)::bigint);
   state record;
   rate numeric;
   waiters integer;
+  follows_silence boolean;
   has_just_polled boolean;
   should_poll boolean;
   pause numeric;
 begin
-  select * into state from _advice_state();
+  select * into state from _advice_observations();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
+    state.polled_since := asked_at;
+  end if;
+  if state.sampling_key is not null then
+    perform pg_advisory_unlock(state.sampling_key);
+    state.sampling_key := null;
+  end if;
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
+    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
@@ -44333,16 +44426,30 @@ begin
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
+    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
 
   -- 2. Look for contention.
   if not should_poll then
-    waiters := _notify_waiters();
-    if (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true then
+    follows_silence := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    if follows_silence then
       state.sampled_since := asked_at;
       state.waited := null;
+    end if;
+    -- The size of pg_locks grows with the consumers and their queues, so only one consumer reads it
+    -- in each sample_pause. One that has found waiters continues, to add up their waits.
+    if state.waited is not null then
+      waiters := _notify_waiters();
+    elsif follows_silence then
+      -- The session's calls may be rolling back, which would keep the lock but forget its key.
+      waiters := case when _lock_is_free(sampling_key) then _notify_waiters() else 0 end;
+    elsif pg_try_advisory_lock(sampling_key) then
+      state.sampling_key := sampling_key;
+      waiters := _notify_waiters();
+    else
+      waiters := 0;
     end if;
     has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
     state.waited := case
@@ -44357,6 +44464,9 @@ begin
       if pg_try_advisory_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
+        -- The cause may be a short stall of commits, whose end does not lower the rate.
+        state.held_until :=
+          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;
@@ -44402,7 +44512,7 @@ sessions keep waiting for each other in this way. Call it after a notification, 
 * Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
   after an empty claim. Ask again after `valid_ms`, even without a notification.
 
-The function compares the calls of a session, and can keep an advisory lock between them. Call it
+The function compares the calls of a session, and can keep advisory locks between them. Call it
 on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
 keeps its notifications.
 
@@ -45198,6 +45308,18 @@ return strpos(element collate "C", '*') > 0;
 
 comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
 
+-- _is_worker_label: returns whether a claim accepts this value as `worker`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_worker_label(worker text)
+returns boolean
+language sql
+immutable
+return (octet_length(worker) between 1 and 200) is true;
+
+comment on function _is_worker_label is 'Private: returns whether a claim accepts this value as `worker`.';
+
 -- _version_timeout: returns the visibility timeout in a version of a queue's settings.
 --
 -- Locks:  none.
@@ -45338,6 +45460,72 @@ $$;
 
 comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
 
+-- _lost_race: finds out cheaply whether another session has left a claim nothing to do. It returns
+-- `empty` if no job is due, `locked` if another transaction has locked the only due job, and null
+-- if the claim must run.
+--
+-- Locks:  as _is_maintained_by_others; the only due job (SKIP LOCKED), which the claim then takes.
+-- Raises: nothing.
+-- Notes:  Call it if _claim_must_maintain. All idle consumers wake for each job, and all but one
+--         find nothing. The stages of _claim_jobs would cost each of them several times as much.
+create or replace function _lost_race(target queue)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  candidate record;
+  due_job bigint;
+begin
+  -- A pause or a limit would decide when the consumer should claim again.
+  if target.paused or coalesce(target.max_running, target.rate_limit) is not null then
+    return null;
+  end if;
+  if not _is_maintained_by_others(target.id) then
+    return null;
+  end if;
+
+  for candidate in
+    select due.id, l.ordered or _lane_has_side_rows(l) as may_unpark
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    left join lateral (
+      select j.id
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit 2
+    ) due on true
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+  loop
+    -- With groups or dependencies, the claim itself can make jobs ready. Of two due jobs, one is
+    -- probably still free.
+    if candidate.may_unpark or (due_job is not null and candidate.id <> due_job) then
+      return null;
+    end if;
+    due_job := coalesce(candidate.id, due_job);
+  end loop;
+  if due_job is null then
+    return 'empty';
+  end if;
+
+  perform from job j where j.id = due_job and j.lease_until is null for update skip locked;
+  return case when not found then 'locked' end;
+end
+$$;
+
+comment on function _lost_race is 'Private: finds out cheaply whether another session has left a claim nothing to do. It returns `empty` if no job is due, `locked` if another transaction has locked the only due job, and null if the claim must run.';
+
 -- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
 -- worker may not hold, and returns whether another claim may find a job.
 --
@@ -45439,7 +45627,7 @@ comment on function _postpone_suspects is 'Private: postpones the suspects that 
 -- _prepare_claim: checks the arguments of a claim, maintains its queue, and returns what
 -- _claim_jobs needs to lease the jobs.
 --
--- Locks:  as _maintain_for_claim and _evaluate_lane_heads.
+-- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_lane_heads.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout.
 -- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
@@ -45491,7 +45679,7 @@ begin
     perform _check_lease('visibility_timeout', visibility_timeout);
     custom_timeout := _fixed_interval(visibility_timeout);
   end if;
-  if (octet_length(worker) between 1 and 200) is not true then
+  if not _is_worker_label(worker) then
     raise exception 'worker must be a label of 1 to 200 bytes'
       using errcode = '22023',
         detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
@@ -45499,9 +45687,9 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _maintenance_is_due(id, _now()) then
-    -- Between the sweeps of two seconds, maintenance only advances the heads.
-    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then
         -- The watermark is within a long run of expired jobs, all of which this claim would read.
         return;
@@ -45898,8 +46086,8 @@ $comment$;
 
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_before_claim, then as _claim_jobs or _claim_from_queues, which skip locked
---         rows; with the option expect_commits, then as _awaits_commit.
+-- Locks:  as _settle_before_claim, then as _lost_race and _claim_jobs or _claim_from_queues, which
+--         skip locked rows; with the option expect_commits, then as _awaits_commit.
 -- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
@@ -45948,11 +46136,13 @@ as $$
 declare
   unknown_options jsonb := options;
   outcomes text[];
+  has_one_queue boolean;
+  lost_race text;
   target queue;
   commit_check_at timestamptz;
   next_claim record;
 begin
-  -- 1. Check the options. Unknown ones are rejected in stage 3.
+  -- 1. Check the options. Unknown ones are rejected in stage 4.
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
     unknown_options := '{}';
@@ -45981,36 +46171,60 @@ begin
     return;
   end if;
 
-  -- 3. Claim.
-  if options -> 'defer_maintenance' = 'true' then
-    perform _set_deferred_maintenance(true);
-  end if;
   -- A single named queue has no list to check and no limits to share.
-  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
-    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}'
-    -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
-    -- call with max_bytes.
-    and (n > 0 or max_bytes is null)
+  has_one_queue := queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}';
+
+  -- 3. Find out whether an idle consumer has lost the race for a job. Arguments that may be invalid
+  -- need the claim, which checks them.
+  if has_one_queue and job_ids is null and options -> 'next_claim' = 'true'
+    and n > 0 and _is_worker_label(worker) and visibility_timeout is null
   then
-    return query
-    select 'claimed', 1::bigint, c.*
-    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
-  else
-    perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
-    return query select * from _claim_from_queues(
-      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
-  end if;
-  if options -> 'defer_maintenance' = 'true' then
-    perform _set_deferred_maintenance(false);
+    target := _find_queue(queues[1]);
+    if _claim_must_maintain(target.id, options @> '{"defer_maintenance": true}') then
+      lost_race := _lost_race(target);
+    end if;
+    -- A due job in a queue without limits needs none of the queries of stage 5.
+    if lost_race = 'locked' then
+      outcome := 'blocked';
+      ordinal := 1::bigint;
+      queue := queues[1];
+      observed_at := _now();
+      return next;
+      return;
+    end if;
   end if;
 
-  -- 4. Report when to claim again, once for each named queue.
+  -- 4. Claim.
+  if lost_race is null then
+    if options -> 'defer_maintenance' = 'true' then
+      perform _set_deferred_maintenance(true);
+    end if;
+    -- If n is 0, only the first branch rejects a missing queue. Released versions do not reject it
+    -- in a call with max_bytes.
+    if has_one_queue and (n > 0 or max_bytes is null) then
+      return query
+      select 'claimed', 1::bigint, c.*
+      from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+    else
+      perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
+      return query select * from _claim_from_queues(
+        queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+    end if;
+    if options -> 'defer_maintenance' = 'true' then
+      perform _set_deferred_maintenance(false);
+    end if;
+  end if;
+
+  -- 5. Report when to claim again, once for each named queue.
   if options -> 'next_claim' = 'true' then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      target := _find_queue(queue);
+      if target.id is null or i > 1 then  -- Otherwise, stage 3 has read the queue.
+        target := _find_queue(queue);
+      end if;
       -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
       commit_check_at := case
         when options -> 'expect_commits' = 'true' and not target.paused and _awaits_commit(target)
@@ -46117,6 +46331,34 @@ return coalesce(
     else _version_timeout(j.settings) end);
 
 comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _advice_state()
+returns table (
+  asked_at numeric,
+  sampled_since numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  contended_rate numeric
+)
+language sql
+stable
+set search_path from current
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
+    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+$$;
+
+comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -1,7 +1,7 @@
 -- _prepare_claim: checks the arguments of a claim, maintains its queue, and returns what
 -- _claim_jobs needs to lease the jobs.
 --
--- Locks:  as _maintain_for_claim and _evaluate_lane_heads.
+-- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_lane_heads.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout.
 -- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
@@ -53,7 +53,7 @@ begin
     perform _check_lease('visibility_timeout', visibility_timeout);
     custom_timeout := _fixed_interval(visibility_timeout);
   end if;
-  if (octet_length(worker) between 1 and 200) is not true then
+  if not _is_worker_label(worker) then
     raise exception 'worker must be a label of 1 to 200 bytes'
       using errcode = '22023',
         detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
@@ -61,9 +61,9 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _maintenance_is_due(id, _now()) then
-    -- Between the sweeps of two seconds, maintenance only advances the heads.
-    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then
         -- The watermark is within a long run of expired jobs, all of which this claim would read.
         return;

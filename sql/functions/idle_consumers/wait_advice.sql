@@ -1,12 +1,14 @@
 -- wait_advice: tells an idle consumer to poll instead of listening while commits wait for the lock
 -- of NOTIFY.
 --
--- Locks:  tries the polling lock exclusively, and keeps it until a later call or the session's end.
+-- Locks:  tries the sampling lock and the polling lock exclusively, and keeps them until a later
+--         call or the session's end.
 -- Raises: nothing.
 -- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
 --         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
 --         Polling removes the waiters, so their absence cannot end it. It ends when the server's
---         transactions have become much rarer, or else with the period.
+--         transactions have become much rarer, after a time that grows while the contention
+--         returns, or else with the period.
 create or replace function wait_advice()
 returns table (poll_ms integer, valid_ms integer)
 language plpgsql
@@ -19,6 +21,8 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
+  first_polling constant numeric := 2.0;
+  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
@@ -26,18 +30,29 @@ declare
   clock constant timestamptz := _now();
   asked_at constant numeric := extract(epoch from clock);
   polling_key constant bigint := _polling_lock_key(clock);
+  sampling_key constant bigint := _sampling_lock_key(floor(asked_at / sample_pause)::bigint);
   state record;
   rate numeric;
   waiters integer;
+  follows_silence boolean;
   has_just_polled boolean;
   should_poll boolean;
   pause numeric;
 begin
-  select * into state from _advice_state();
+  select * into state from _advice_observations();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
+    state.polled_since := asked_at;
+  end if;
+  if state.sampling_key is not null then
+    perform pg_advisory_unlock(state.sampling_key);
+    state.sampling_key := null;
+  end if;
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
+    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
@@ -45,16 +60,30 @@ begin
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
+    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
 
   -- 2. Look for contention.
   if not should_poll then
-    waiters := _notify_waiters();
-    if (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true then
+    follows_silence := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    if follows_silence then
       state.sampled_since := asked_at;
       state.waited := null;
+    end if;
+    -- The size of pg_locks grows with the consumers and their queues, so only one consumer reads it
+    -- in each sample_pause. One that has found waiters continues, to add up their waits.
+    if state.waited is not null then
+      waiters := _notify_waiters();
+    elsif follows_silence then
+      -- The session's calls may be rolling back, which would keep the lock but forget its key.
+      waiters := case when _lock_is_free(sampling_key) then _notify_waiters() else 0 end;
+    elsif pg_try_advisory_lock(sampling_key) then
+      state.sampling_key := sampling_key;
+      waiters := _notify_waiters();
+    else
+      waiters := 0;
     end if;
     has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
     state.waited := case
@@ -69,6 +98,9 @@ begin
       if pg_try_advisory_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
+        -- The cause may be a short stall of commits, whose end does not lower the rate.
+        state.held_until :=
+          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;
@@ -114,7 +146,7 @@ sessions keep waiting for each other in this way. Call it after a notification, 
 * Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
   after an empty claim. Ask again after `valid_ms`, even without a notification.
 
-The function compares the calls of a session, and can keep an advisory lock between them. Call it
+The function compares the calls of a session, and can keep advisory locks between them. Call it
 on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
 keeps its notifications.
 

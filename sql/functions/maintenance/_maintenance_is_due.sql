@@ -1,4 +1,4 @@
--- _maintenance_is_due: returns whether a claim must call _maintain_for_claim.
+-- _maintenance_is_due: returns whether this session's next maintenance of a queue is due.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -5,7 +5,8 @@
 -- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back with a warning,
 --         and the claim continues.
 -- Notes:  Returns `head behind` if a head is still within a run of expired jobs, `unfinished` if
---         the next claim should continue other work, and otherwise `finished`.
+--         the next claim should continue other work, `sweep locked` if another transaction is
+--         sweeping, and otherwise `finished`.
 create or replace function _run_maintenance_steps(
   queue_id bigint,
   sweep_due boolean,
@@ -25,6 +26,7 @@ declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
   head_is_behind boolean;
+  is_sweep_locked boolean := false;
   unfinished boolean := false;
   failure text;
 begin
@@ -62,14 +64,19 @@ begin
     failure := sqlerrm;
   end;
 
-  if (sweep_due or exists (
+  if not sweep_due then
+    sweep_due := exists (
       select
       from lane l
       cross join _watermark(l.id) m
       where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and _lane_sweep_is_due(m, clock)))
-    and _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)))
-  then
+        and _lane_sweep_is_due(m, clock));
+  end if;
+  if sweep_due then
+    is_sweep_locked := not _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)));
+  end if;
+
+  if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
@@ -97,6 +104,7 @@ begin
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
-  return case when unfinished then 'unfinished' else 'finished' end;
+  return case
+    when is_sweep_locked then 'sweep locked' when unfinished then 'unfinished' else 'finished' end;
 end
 $$;

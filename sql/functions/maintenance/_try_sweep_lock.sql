@@ -4,7 +4,7 @@
 --         that second. A transaction keeps its first 16 such locks and only tests later ones.
 -- Raises: nothing.
 -- Notes:  The lock only saves work. Concurrent sweeps skip each other's rows.
---         _maintain_for_claim passes negative numbers, which stand for its shorter intervals.
+--         _is_maintained_by_others passes negative numbers, which stand for shorter intervals.
 create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)
 returns boolean
 language plpgsql

@@ -48,6 +48,15 @@ def test_a_rollback_leaves_the_sweep_to_the_next_claim(sessions):
     assert claim_at(second, 20.03) == (1, True)
 
 
+def test_a_sweep_that_rolls_back_after_its_interval_is_repeated(sessions):
+    first, second = sessions
+    first.execute("select schedule('s', 'q', every => '10 s')")
+    with first.transaction(force_rollback=True):
+        assert claim_at(first, 10.01)[0] == 1
+        assert claim_at(second, 10.2)[0] == 0
+    assert claim_at(second, 10.3)[0] == 1
+
+
 def test_a_claim_that_cannot_maintain_does_not_keep_others_from_it(sessions):
     first, second = sessions
     start_job(first)

@@ -16,6 +16,7 @@ return (select clock from pgq_sql.simulated);
 create or replace function pgq_sql._ended_transactions() returns bigint language sql
 return (select ended from pgq_sql.simulated);
 """
+HELD = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
 ADVANCE = "update pgq_sql.simulated set clock = clock + %s, waiters = %s, ended = ended + %s"
 
 
@@ -95,13 +96,38 @@ def test_polling_ends_on_an_idle_server_after_a_stall(consumer):
 
 
 def test_under_lasting_load_one_sample_ends_each_trial_of_notifications(polling):
-    for end in (30_000, 60_000):
+    for end in (2100, 6610, 20_120, 30_000, 60_000):
         polling.time_until(None, [0], rate=1000)
         assert polling.now == end
         assert polling.time_until(10, [4]) == 10
     assert polling.time_until(None, [0], rate=0) <= 1000
-    held = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
-    assert scalar(polling.conn, held) == 0
+    assert scalar(polling.conn, HELD) == 1  # the sampling lock
+
+
+def test_polling_is_short_again_after_a_quiet_time(polling):
+    for _ in range(2):
+        assert polling.time_until(None, [0], rate=1000) == 2000
+        assert polling.time_until(10, [0]) is None
+        assert polling.time_until(10, [13])
+
+
+def test_one_consumer_in_each_interval_reads_the_locks(consumer, connect):
+    first, second = connect(), connect()
+    assert not any(map(polls, (first, second)))
+    consumer.conn.execute("create sequence pgq_sql.reads")
+    inject(consumer.conn, redefine("_notify_waiters", "return 0 * nextval('reads');"))
+    for reads, sessions in enumerate([(first, second), (second, first)], 1):
+        assert not any(map(polls, sessions))
+        assert scalar(first, "select last_value from pgq_sql.reads") == reads
+        consumer.advance(50)
+
+
+def test_calls_that_roll_back_keep_no_lock(consumer):
+    for _ in range(3):
+        consumer.advance(50)
+        with consumer.conn.transaction(force_rollback=True):
+            assert not polls(consumer.conn)
+    assert scalar(consumer.conn, HELD) == 0
 
 
 def test_other_consumers_follow_without_seeing_a_waiter(polling, as_role):

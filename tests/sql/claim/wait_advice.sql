@@ -20,7 +20,9 @@ language sql as $$
   select wait_advice()::text;
 $$;
 create temporary view own_locks as
-select mode from pg_locks where locktype = 'advisory' and pid = pg_backend_pid();
+select mode from pg_locks
+where locktype = 'advisory' and pid = pg_backend_pid()
+  and classid::bigint << 32 | objid::bigint = _polling_lock_key(_now());
 
 select is(pg_temp.advice('0', waiting => 0, commits => 0), '(,50)',
   'the first answer is to listen, and expires soon');
@@ -28,7 +30,7 @@ select is(pg_temp.advice('1.5 s', waiting => 0, commits => 450), '(,1000)',
   'a later answer without waiters is valid for a second');
 select is(pg_temp.advice('1 s', waiting => 20, commits => 300), '(,50)',
   'one sample with waiters only shortens the validity');
-select is_empty('table own_locks', 'a listening consumer holds no lock');
+select is_empty('table own_locks', 'a listening consumer holds no polling lock');
 
 select is(pg_temp.advice('50 ms', waiting => 20, commits => 15), '(10,500)',
   'the consumer polls when the waits add up to a second');

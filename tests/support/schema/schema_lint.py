@@ -43,6 +43,7 @@ DYNAMIC_SQL = frozenset(
 # The planner must inline these, which a SET clause prevents. They are not SECURITY DEFINER and run
 # under the search_path of the function that calls them.
 INLINED = [
+    "_advice_observations",
     "_group_limits",
     "_has_group_limits",
     "_has_parked_jobs",
