@@ -8,6 +8,7 @@ import pytest
 
 from pgq_sql import Worker
 from pgq_sql.worker._core import _listener
+from pgq_sql.worker._core._idle_locks import IdleLocks
 from pgq_sql.worker._core._notification_load import NotificationLoad
 from pgq_sql.worker._core._poll_policy import DEFERRING
 from support.install.upgrade import migrate
@@ -70,13 +71,13 @@ def test_a_job_whose_commit_sends_no_notification(client, conn, connect, queues)
 def test_a_job_that_is_enqueued_between_a_claim_and_the_start_of_listening(
     client, conn, connect, monkeypatch, queues
 ):
-    may_listen, wait_begin = threading.Event(), type(client).wait_begin
+    may_listen, acquire = threading.Event(), IdleLocks.acquire
 
-    def delayed_wait_begin(*arguments, **options):
+    def delayed_acquire(*arguments):
         may_listen.wait(WAIT_TIMEOUT)
-        return wait_begin(*arguments, **options)
+        return acquire(*arguments)
 
-    monkeypatch.setattr(type(client), "wait_begin", delayed_wait_begin)
+    monkeypatch.setattr(IdleLocks, "acquire", delayed_acquire)
     client.create_queue("other")
     record, producer = Record(), connect(autocommit=False)
     worker = Worker(client, dict.fromkeys(queues, record), poll_interval=FOREVER)

@@ -176,9 +176,8 @@ def test_a_job_of_a_light_queue_costs_about_one_claim(workers, has_delayed_job):
     assert counts["claims"] <= 1.5 * counts["jobs"]
 
 
-@pytest.mark.parametrize(("claim_commit", "bound"), [(0, 1.7), (0.005, 2.7)])
-def test_a_lost_race_causes_no_series_of_polls(claim_commit, bound):
-    """A worker that meets the winner's open claim needs one more claim to see it commit."""
+@pytest.mark.parametrize("claim_commit", [0, 0.005])
+def test_a_lost_race_causes_no_series_of_polls(claim_commit):
     workers, queues = 8, [f"q{n}" for n in range(20)]
     simulation = Simulation(workers=workers, slots=8, queues=queues)
     simulation.claim_commit = claim_commit
@@ -186,7 +185,17 @@ def test_a_lost_race_causes_no_series_of_polls(claim_commit, bound):
 
     counts = offer(simulation, 5, 10, queues)
     assert counts["jobs"] >= 49
-    assert counts["statements"] <= bound * workers * counts["jobs"]
+    assert counts["statements"] <= 1.7 * workers * counts["jobs"]
+
+
+def test_the_losers_of_a_limit_lock_take_what_a_full_winner_leaves():
+    simulation = Simulation(workers=4, slots=2)
+    simulation.claim_commit, simulation.has_limit_lock = simulation.round_trip / 2, True
+    simulation.run(20)
+    for _ in range(8):
+        simulation.enqueue(duration=60)
+
+    assert simulation.run(0.1)["jobs"] == 8
 
 
 def test_a_blocked_queue_beside_others_needs_one_statement_per_poll():
@@ -247,3 +256,56 @@ def test_under_contention_the_last_job_of_a_burst_needs_no_notification(workers,
     simulation.advise(None)
     assert simulation.run(10)["statements"] <= workers * 15
     assert simulation.is_watched("q")
+
+
+@pytest.fixture
+def contended_fleet():
+    simulation = Simulation(workers=16, slots=3, round_trip=0.004)
+    simulation.claim_commit = 0.003
+    offer(simulation, 5, 2, duration=0)
+    simulation.advise(0.01)
+    offer(simulation, 5, 4, duration=0)
+    simulation.longest_wait = 0
+    return simulation
+
+
+def test_under_contention_only_the_winner_polls_often(contended_fleet):
+    assert offer(contended_fleet, 5, 10, duration=0)["statements"] <= 10 * 150
+    assert contended_fleet.longest_wait <= 0.01 + ROUND_TRIPS
+
+
+def test_under_contention_a_full_winner_hands_over(contended_fleet):
+    contended_fleet.run(0.1)
+    for _ in range(9):
+        contended_fleet.enqueue(duration=60)
+        assert contended_fleet.run(0.1)["jobs"] == 1
+    assert contended_fleet.longest_wait <= 0.01 + ROUND_TRIPS
+
+
+def test_under_contention_a_winner_that_leaves_jobs_hands_over():
+    simulation = Simulation(workers=2, slots=1, round_trip=0.004)
+    simulation.claim_commit = 0.003
+    simulation.advise(0.01)
+    for _ in range(60):
+        for _ in range(random.randint(1, 2)):
+            simulation.enqueue(duration=0.5)
+        simulation.run(random.uniform(0.6, 1.5))
+    assert simulation.longest_wait <= 0.05
+
+
+def test_under_contention_a_lone_worker_at_a_limit_keeps_the_advised_pause():
+    simulation = Simulation()
+    simulation.is_blocked = True
+    offer(simulation, 20, 2)
+    simulation.advise(0.01)
+    simulation.run(5)
+    simulation.is_blocked = False
+    assert simulation.run(0.01 + ROUND_TRIPS)["jobs"]
+
+
+def test_under_contention_a_frozen_winner_delays_a_job_by_a_second_at_most(contended_fleet):
+    contended_fleet.run(5)
+    loser = next(one for one in contended_fleet.workers if one.policy("q").has_lost)
+    contended_fleet.workers = [loser]
+    contended_fleet.enqueue()
+    assert contended_fleet.run(1 + ROUND_TRIPS)["jobs"] == 1

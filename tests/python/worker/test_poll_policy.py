@@ -103,11 +103,9 @@ def test_a_worker_that_keeps_coming_second_claims_once_a_second(queue):
 
 
 def test_pauses_after_a_lost_race(queue):
-    # The winner may hold the lock of a queue's limits, and leave jobs for this worker.
-    assert queue.notified("blocked", has_jobs=False) == 0.01
-    assert queue.timed("blocked") == 0.02
-    assert queue.timed() == 0.5
-    assert queue.timed() == 1
+    assert queue.notified("blocked", has_jobs=False, awaits_commit=True) == 0.5
+    assert queue.timed("blocked", awaits_commit=True) == 0.5
+    assert queue.timed() == 2
     assert queue.timed(has_no_work=True) == 5
 
 

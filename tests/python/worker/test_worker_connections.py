@@ -4,7 +4,7 @@ import asyncio
 import logging
 import os
 import threading
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 
 import psycopg
 import pytest
@@ -14,6 +14,7 @@ from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql._db._conninfo import options_for_dsn
+from pgq_sql.client._internal import database_of
 from pgq_sql.testing import async_drain
 from pgq_sql.worker._runtime._outage import MAX_CAUSES, Outage
 from support.postgres.servers import wait_until
@@ -205,3 +206,14 @@ def test_outage_logs_each_cause_once(caplog):
     assert len(messages(caplog.records, logging.WARNING)) == MAX_CAUSES
     outage.recovered("worker")
     assert outage.cause is None
+
+
+def test_calls_return_to_the_first_session_after_an_overlap(client):
+    database = database_of(client)
+    pool = database.through(database.connector).source
+    with ExitStack() as outer:
+        outer.callback(pool.close)
+        with ExitStack() as overlap, pool.connection() as first:
+            assert overlap.enter_context(pool.connection()) is not first
+        with pool.connection() as conn:
+            assert conn is first

@@ -9,7 +9,6 @@ from itertools import count
 from types import SimpleNamespace
 
 from pgq_sql import Consumer
-from pgq_sql.worker._core._claims import BLOCKED_PAUSE
 from pgq_sql.worker._core._messages import Poll
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
@@ -32,6 +31,8 @@ class Simulation:
         self.has_later_payload = self.has_wait_advice = True
         self.claim_commit = 0.0
         """The time for which other workers see a claimed job as due but locked."""
+        self.has_limit_lock = False
+        """Whether other claims get no job at all during that time."""
         self.counts = Counter()
         self.longest_wait = 0.0
         """The longest time for which a job was ready while one worker had a free slot."""
@@ -93,6 +94,8 @@ class Simulation:
 
     def answer(self, request):
         jobs, taken = self._jobs[request.queue], []
+        if request.n and self.has_limit_lock and self.now < self._locked_until[request.queue]:
+            return Poll(request, [taken], outcome="blocked", awaits_commit=True)
         free_since = min(one.free_since for one in self.workers)
         while len(taken) < request.n and jobs and jobs[0][0] <= self.now and not self.is_blocked:
             due, duration = heapq.heappop(jobs)
@@ -117,9 +120,9 @@ class Simulation:
         if request.has_backlog:
             return Poll(request, [taken])
         if due_in == 0:
-            return Poll(request, [taken], outcome="blocked")
+            return Poll(request, [taken], outcome="blocked", awaits_commit=not self.is_blocked)
         if not taken and self.now < self._locked_until[request.queue]:
-            return Poll(request, [taken], outcome="blocked", due_in=BLOCKED_PAUSE)
+            return Poll(request, [taken], outcome="blocked", awaits_commit=True)
         return Poll(request, [taken], outcome="idle", due_in=due_in)
 
 
@@ -171,9 +174,11 @@ class SimulatedWorker:
         for name in self.queues:
             if self.policy(name).is_listening != (name in watched):
                 self.policy(name).set_listening(name in watched)
-        for name in self.queues.take_handovers(has_slots=self._free > 0):
+        for handover in self.queues.take_handovers(has_slots=self._free > 0):
             for other in server.receivers():
-                other.policy(name).receive_handover()
+                other.policy(handover.queue).receive_handover()
+                if handover.leaves_jobs:
+                    other.queues.notify(server.now, [handover.queue])
 
     def _finish(self):
         self._free += 1

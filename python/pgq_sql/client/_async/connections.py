@@ -131,11 +131,14 @@ class OwnConnections:
         except IndexError:
             return None
 
+    def _add_idle(self, conn: AsyncConnection[Any]) -> None:
+        self._idle.append((time.monotonic(), conn))
+
     async def _put_back(self, conn: AsyncConnection[Any] | None) -> None:
         if conn is None:
             return
         if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
-            self._idle.append((time.monotonic(), conn))
+            self._add_idle(conn)
         else:
             await conn.close()
         if self._closed:

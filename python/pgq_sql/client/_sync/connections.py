@@ -131,11 +131,14 @@ class OwnConnections:
         except IndexError:
             return None
 
+    def _add_idle(self, conn: Connection[Any]) -> None:
+        self._idle.append((time.monotonic(), conn))
+
     def _put_back(self, conn: Connection[Any] | None) -> None:
         if conn is None:
             return
         if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
-            self._idle.append((time.monotonic(), conn))
+            self._add_idle(conn)
         else:
             conn.close()
         if self._closed:

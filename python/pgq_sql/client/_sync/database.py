@@ -35,7 +35,7 @@ from .._variants import cooperative
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
 from .isolation import needs_transaction, queue_transaction, read_committed
-from .shared_connections import HandlerConnections, SharedConnections
+from .shared_connections import HandlerConnections, WorkerConnections
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -154,7 +154,7 @@ class Database:
         """Return a copy that opens its connections through `connector`, for queue calls only."""
         clone, eager = self.joining(None), connector.needs_loop
         clone.connector = connector
-        clone.source = SharedConnections(
+        clone.source = WorkerConnections(
             connector.open_for_worker,
             self.sessions,
             EAGER_CONNECTIONS if eager else limit,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import AbstractContextManager
 from typing import Any
 
@@ -46,6 +47,25 @@ class SharedConnections(OwnConnections):
     ) -> AbstractContextManager[Connection[Any]]:
         _fork.notice()
         return _WaitingLoan(self, Request(borrower, current_caller()))
+
+
+class WorkerConnections(SharedConnections):
+    """The pool of a worker's own calls. It lends the same connection whenever that one is idle.
+
+    Each further session that claims must compile the functions and maintain every queue again.
+    """
+
+    def reset_in_child(self) -> None:
+        super().reset_in_child()
+        self._preferred: Connection[Any] | None = None
+
+    def _add_idle(self, conn: Connection[Any]) -> None:
+        if self._preferred is None or self._preferred.closed:
+            self._preferred = conn
+        if conn is self._preferred:
+            super()._add_idle(conn)
+        else:
+            self._idle.insert(0, (time.monotonic(), conn))
 
 
 class HandlerConnections(SharedConnections):

@@ -28,6 +28,7 @@ from ._access import DatabaseAccess
 from ._contention import Contention
 from ._features import Feature, Features
 from ._idle_locks import IdleLocks, UnknownLocks
+from ._messages import Handover
 from ._poll_policy import NOTIFIED, NOTIFIED_OF_BLOCKED, NOTIFIED_OF_LATER, Reason
 from ._session import OwnSession
 
@@ -75,7 +76,7 @@ class Listener:
         self._access = access
         self._connect = connect
         self._events = events
-        self._handovers: deque[str] = deque()
+        self._handovers: deque[Handover] = deque()
         self._renewals: deque[str] = deque()
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
@@ -99,10 +100,10 @@ class Listener:
             self._wanted = queues
             self._interrupt()
 
-    def hand_over(self, queues: Collection[str]) -> None:
+    def hand_over(self, handovers: Collection[Handover]) -> None:
         """Tell the other workers of these queues that this one cannot start their next job."""
-        if queues:
-            self._handovers.extend(queues)
+        if handovers:
+            self._handovers.extend(handovers)
             self._interrupt()
 
     def renew(self, queue: str) -> None:
@@ -366,13 +367,19 @@ class _Listening:
         pending = self._listener._handovers
         if not pending:
             return
-        names = {pending.popleft() for _ in range(len(pending))}
-        channels = [channel for channel, name in self._queues.items() if name in names]
+        handovers = [pending.popleft() for _ in range(len(pending))]
+        full = self._channels({one.queue for one in handovers})
+        ready = self._channels({one.queue for one in handovers if one.leaves_jobs})
+        payloads = [HANDOVER] * len(full) + [""] * len(ready)
         with self._call_timeout():
             self._conn.execute(
-                "select pg_notify(channel, %s) from unnest(%s::text[]) channel",
-                [HANDOVER, channels],
+                "select pg_notify(channel, payload)"
+                " from unnest(%s::text[], %s::text[]) sent (channel, payload)",
+                [full + ready, payloads],
             )
+
+    def _channels(self, queues: Collection[str]) -> list[str]:
+        return [channel for channel, name in self._queues.items() if name in queues]
 
     def _deliver_notifications(self) -> None:
         """Pass on the notifications that have arrived."""

@@ -58,6 +58,8 @@ class Poll:
     """The queue's outcome for the option `next_claim`, if the server was asked."""
     due_in: float | None = None
     """Seconds until a claim can succeed, if the server was asked and knows them."""
+    awaits_commit: bool = False
+    """Whether the outcome is `blocked` without a time, so that no limit of the queue applies."""
     found: list[str] = field(default_factory=list)
     """The queues that `poll_queues` found for the name or pattern."""
     expects_commits: bool = False
@@ -74,6 +76,15 @@ class Poll:
         if self.request.consumer.by_group:
             return all(self.batches)
         return sum(map(len, self.batches)) >= self.request.n or self.size > PREFETCH_BYTES / 2
+
+
+@dataclass(frozen=True, slots=True)
+class Handover:
+    """Tells the other workers of a queue that this one cannot start its next job."""
+
+    queue: str
+    leaves_jobs: bool
+    """Whether jobs may be due already. Claims that lost the race for a lock have skipped them."""
 
 
 class Cause(Enum):

@@ -105,6 +105,9 @@ class Answer(NamedTuple):
     """True if the claim got all that it asked for."""
     has_no_work: bool = False
     """True if `poll_queues` has found no due job or maintenance, and allows for open producers."""
+    awaits_commit: bool = False
+    """True if a job is due, and no limit of the queue delays it. Unless the claim was full, the job
+    waits for an open transaction, such as another worker's claim or an ack in its group."""
 
 
 @dataclass(slots=True, eq=False)
@@ -127,9 +130,11 @@ class PollPolicy:
     """The time after a poll for which the state DEFERRING holds back notifications."""
     is_listening: bool = False
     advised_pause: float | None = None
-    """The longest pause while `wait_advice` tells the worker to poll instead of listening."""
+    """The pause while `wait_advice` tells the worker to poll instead of listening."""
+    has_lost: bool = False
+    """True if another worker has taken the last job, and has not handed the queue over since."""
     owes_handover: bool = False
-    """True if this worker has taken an announced job, so that other workers may be deferring."""
+    """True if this worker has won the race for a job, so that other workers may be deferring."""
 
     # Decisions
 
@@ -164,9 +169,10 @@ class PollPolicy:
     def needs_claim(self) -> bool:
         """Whether the next poll must be a claim. Otherwise `poll_queues` can make it."""
         return (
-            self.answer.has_jobs
-            # A blocked job is due, so `poll_queues` would only ask for the claim.
-            or self.answer.outcome in ("blocked", "again", "locked", "rejected")
+            (self.answer.has_jobs and self.state is not LIGHT)
+            or self.answer.outcome in ("again", "locked", "rejected")
+            # A job that waits for a limit is due, so `poll_queues` would only ask for the claim.
+            or (self.answer.outcome == "blocked" and not self.answer.awaits_commit)
             or not self.reasons <= {OUTDATED}
         )
 
@@ -209,8 +215,11 @@ class PollPolicy:
             self.pause = self.deferral = 0.0
 
     def receive_handover(self) -> None:
-        """Stop deferring notifications."""
-        self.deferral = 0.0
+        """Stop deferring notifications and advised polls."""
+        self.deferral, self.has_lost = 0.0, False
+        if self.advised_pause is not None:
+            self.pause = 0.0
+            self.planned_at = min(self.planned_at, self.answered_at + self._time_to_next_poll())
         self._apply(HANDOVER)
 
     def take_handover(self) -> bool:
@@ -232,12 +241,16 @@ class PollPolicy:
     ) -> None:
         """Choose the state and the time of the next poll from the answer to this one."""
         event = self._event(now, answer, reasons, under_load)
+        if answer.has_jobs:
+            self.has_lost = False
+        elif self._shows_other_winner(event, answer):
+            self.has_lost = True
         self._apply(event)
         self.deferral = self._next_deferral(event)
         self.pause = self._next_pause(event, answer)
         self.answer, self.answered_at = answer, now
         self.planned_at = now + self._time_to_next_poll()
-        self.owes_handover |= answer.has_jobs and self.expects_notification
+        self.owes_handover |= answer.has_jobs and self._was_race(answer, reasons)
 
     # The stages of `end_poll`
 
@@ -258,6 +271,11 @@ class PollPolicy:
         was_due = self.answer.due_in is not None and now >= self.answered_at + self.answer.due_in
         return TOOK_ALL if was_announced or was_due else TOOK_SOME
 
+    def _shows_other_winner(self, event: Event, answer: Answer) -> bool:
+        # One false wakeup is no proof: a notification can arrive after its job was claimed.
+        is_second_miss = event is FALSE_WAKEUP and self.state is DEFERRING
+        return answer.awaits_commit or (is_second_miss and answer.outcome == "idle")
+
     def _apply(self, event: Event) -> None:
         self.state = TRANSITIONS[self.state].get(event, self.state)
 
@@ -273,39 +291,51 @@ class PollPolicy:
         if event is TOOK_SOME or event is TOOK_UNDER_LOAD or answer.outcome == "again":
             return 0.0
         expects_notification = self.is_listening and answer.outcome == "idle"
-        if event is EMPTY and expects_notification and self.deferral:
-            # Another claim has probably taken the job, and has committed. Only a job that is still
-            # in the queue can need a sweep.
-            if answer.has_no_work:
-                return self._doubled(self.timings.max_short_poll_pause)
-            return max(self._doubled(self.pause), self.timings.first_listening_pause)
         if event is EMPTY:
+            has_waited = self.pause >= self.timings.first_listening_pause
+            if expects_notification and answer.has_no_work and has_waited:
+                # Only a job that is still in the queue can need a sweep.
+                return self._doubled(self.timings.max_short_poll_pause)
             return self._doubled(self.pause)
-        if expects_notification:
-            # These polls let a sweep find a job that has committed behind the watermark.
+        # If the winner cannot take all jobs, its handover announces the rest.
+        awaits_winner = self.is_listening and self.state is DEFERRING and answer.awaits_commit
+        if expects_notification or awaits_winner:
+            # These polls find a job that has committed behind the watermark, or whose claim has
+            # rolled back.
             pause = min(self._doubled(self.pause), self.timings.first_listening_pause)
             return max(pause, self.deferral)
         # A job may be waiting, and no further notification will say when it can be claimed.
         return self.deferral
 
     def _time_to_next_poll(self) -> float:
-        outcome, due_in, _, is_full, _ = self.answer
+        outcome, due_in, _, is_full, *_ = self.answer
         if outcome == "again" or (is_full and self.state is not LIGHT):
             return 0.0
         if outcome == "locked":
             return jittered(self.deferral)
         if outcome == "rejected":
             return jittered(self.poll_interval)
-        # The advised pause is an upper limit, so the jitter may only shorten it.
-        pause = min(jittered(self._limited_pause()), self.advised_pause or math.inf)
+        pause = jittered(self._limited_pause())
+        if self.advised_pause is not None:
+            pause = min(pause, self._limited_pause())  # this pause is an upper limit
+        if self.answer.awaits_commit:
+            pause = min(pause, self.timings.first_listening_pause)
         return pause if due_in is None else min(pause, max(due_in, MIN_PAUSE))
+
+    def _was_race(self, answer: Answer, reasons: set[Reason]) -> bool:
+        """Return whether idle workers competed with this claim. In a backlog, none do."""
+        if self.advised_pause is not None:
+            return answer.outcome == "idle" or self.state is not BUSY
+        return self.is_listening and (answer.outcome == "idle" or NOTIFIED in reasons)
 
     def _doubled(self, seconds: float) -> float:
         return max(2 * seconds, self.timings.first_poll_pause)
 
     def _limited_pause(self) -> float:
         if self.advised_pause is not None:
-            return min(self.advised_pause, self.poll_interval)
+            # The winner keeps the advised pause, so the others defer their polls more and more.
+            deferral = min(self.pause, self.timings.max_deferral) if self.has_lost else 0.0
+            return min(max(self.advised_pause, deferral), self.poll_interval)
         pause = max(self.pause, self.timings.first_poll_pause)
         # A long poll_interval is meant to let the server sleep, so the pause soon jumps to it.
         is_short = pause <= min(self.timings.max_short_poll_pause, self.poll_interval)

@@ -11,7 +11,7 @@ from itertools import islice
 from .._job._consumers import AnyConsumer, is_pattern
 from .._job._settlements import Settlement
 from .._options import Options
-from ._messages import SMALL_CLAIM, ClaimRequest, Poll
+from ._messages import SMALL_CLAIM, ClaimRequest, Handover, Poll
 from ._notification_load import NotificationLoad
 from ._poll_policy import (
     BUSY,
@@ -43,6 +43,8 @@ class QueuePoller:
     locked_claims: int = 0
     """The number of consecutive claims that have met a lock, for the log."""
     failure_logged: bool = False
+    empty_outcome: Outcome = "poll"
+    """The answer while no job is due. Only a claim learns whether the queue notifies."""
 
     @property
     def capacity(self) -> float:
@@ -172,6 +174,9 @@ class Queues(dict[str, QueuePoller]):
         If the worker `can_poll`, it checks patterns and empty queues with one `poll_queues`.
         """
         due = [one for one in self.values() if one.is_due(now, settlements) and one.capacity > 0]
+        for one in due:
+            if one.policy.poll_at() > now:
+                one.policy.request_poll(SETTLING)  # a check would need a round trip of its own
         checked = {one for one in due if one.name in self._patterns}
         if can_poll and len(self) > 1 and not all(one.policy.needs_claim for one in due):
             # Otherwise the pauses drift apart, and each empty queue needs a statement of its own.
@@ -185,7 +190,8 @@ class Queues(dict[str, QueuePoller]):
     def record(self, now: float, poll: Poll) -> None:
         """Pass the result of a poll to the queue's policy."""
         request = poll.request
-        policy = self[request.queue].policy
+        poller = self[request.queue]
+        policy = poller.policy
         if request.queue in self._patterns:
             for name in poll.found:
                 if name not in self:
@@ -193,20 +199,30 @@ class Queues(dict[str, QueuePoller]):
             answer = Answer("poll")
         elif request.n:
             has_jobs = any(poll.batches)
-            answer = Answer(poll.outcome, poll.due_in, has_jobs, is_full=has_jobs and poll.more)
+            answer = Answer(
+                poll.outcome,
+                poll.due_in,
+                has_jobs,
+                is_full=has_jobs and poll.more,
+                awaits_commit=poll.awaits_commit,
+            )
+            if poll.outcome in ("idle", "poll"):
+                poller.empty_outcome = poll.outcome
         elif poll.found and poll.due_in != 0:
-            # Only a claim learns whether the queue notifies.
-            outcome: Outcome = "idle" if policy.answer.outcome == "idle" else "poll"
-            answer = Answer(outcome, poll.due_in, has_no_work=poll.expects_commits)
+            answer = Answer(poller.empty_outcome, poll.due_in, has_no_work=poll.expects_commits)
         else:
             policy.found_work(request.reasons)  # if the queue is missing, the claim reports it
             return
         policy.end_poll(now, answer, request.reasons, self.load.is_high(now))
 
-    def take_handovers(self, has_slots: bool) -> list[str]:
+    def take_handovers(self, has_slots: bool) -> list[Handover]:
         """Return the queues whose other workers must learn that this one cannot start a job."""
         full = (one for one in self.values() if not (has_slots and one.capacity > 0))
-        return [one.name for one in full if one.policy.take_handover()]
+        return [
+            Handover(one.name, leaves_jobs=one.policy.answer.outcome not in ("idle", "poll"))
+            for one in full
+            if one.policy.take_handover()
+        ]
 
     def remove_dropped(self, poller: QueuePoller) -> bool:
         """Return whether a pattern found this missing queue, and if so, stop polling it."""

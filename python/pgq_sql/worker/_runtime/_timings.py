@@ -17,7 +17,8 @@ class Timings:
     first_poll_pause: float = 0.01
     """The pause after an empty poll. It doubles with each one, up to `poll_interval`."""
     first_listening_pause: float = 0.5
-    """Replaces that pause if a notification will announce the next job."""
+    """Replaces that pause if a notification will announce the next job. It is also the longest
+    pause while a job waits for the end of another transaction, which sends no notification."""
     max_short_poll_pause: float = 5.0
     """Instead of doubling beyond this, the pause becomes `poll_interval`, so a server can sleep."""
     max_deferral: float = 1.0
