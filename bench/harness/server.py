@@ -22,7 +22,7 @@ from pgq_sql._local_server._launcher import Cluster, find_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
 CONNECTIONS = 220
-"""max_connections, for two contenders with 100 clients each. Other settings keep their defaults."""
+"""max_connections, for the largest fleet and 100 claiming sessions. Other settings are defaults."""
 
 TIMEOUT = 120
 """Seconds to wait for a contender to make progress."""

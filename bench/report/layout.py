@@ -101,10 +101,6 @@ TABLES = {
         Line("Pick-up latency, `AsyncWorker`", "pickup", "AsyncWorker, pick-up latency"),
         Line("Enqueue 1,000 jobs in one call", "client", "Client.enqueue_many of 1,000"),
     ],
-    "claimers": [
-        Line(f"{n} sessions", "claimers", f"claim and ack of 10, {n} claimers")
-        for n in (8, 32, 100)
-    ],
     "groups": [
         Line(
             "10,000 groups", "groups", "claim and ack of 10 in 10,000 groups, 1 client", "no groups"
@@ -197,7 +193,6 @@ PLOTS = (
     "server_cpu",
     "pgmq",
     "libraries",
-    "claimers",
     "groups",
     "snapshot",
     "disk",

@@ -14,6 +14,7 @@ from bench.scenarios import GROUPS
 def section(results: dict[str, Result]) -> str:
     """Return the versions and settings that all runs share, and a paragraph for each run."""
     shown = {line.scenario for lines in TABLES.values() for line in lines}.union(*GROUPS.values())
+    shown.add("fleet")
     scenarios = defaultdict[str, list[str]](list)
     for name, result in results.items():
         if name in shown:

@@ -6,7 +6,15 @@ import re
 from pathlib import Path
 
 from bench.harness.server import ROOT
-from bench.report import headlines, machines, plot, remote_workers, slow_commits, tables
+from bench.report import (
+    headlines,
+    idle_workers,
+    machines,
+    plot,
+    remote_workers,
+    slow_commits,
+    tables,
+)
 from bench.report.layout import PLOTS, TABLES, Line, Measured
 from bench.report.results import Comparison, Result, comparisons, load
 from bench.scenarios import cost
@@ -24,6 +32,7 @@ def render(root: Path) -> dict[Path, str]:
     sections |= {"machines": machines.section(results), "load": _cpu_load(results)}
     sections["commits"] = slow_commits.section(results)
     sections["distance"] = remote_workers.section(results)
+    sections["fleet"] = idle_workers.section(rows)
     template = Path(__file__).with_suffix(".txt").read_text()
     readme = (ROOT / "README.md").read_text()
     return {

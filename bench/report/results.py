@@ -104,9 +104,11 @@ def load(root: Path) -> dict[str, Result]:
 
 
 def save(root: Path, name: str, result: Result) -> None:
-    """Replace one scenario's result."""
+    """Replace one scenario's result, and remove those of scenarios that no longer exist."""
+    names = {scenario.name for scenario in SCENARIOS}
+    kept = {stored: value for stored, value in load(root).items() if stored in names}
     (root / FILE).parent.mkdir(parents=True, exist_ok=True)
-    (root / FILE).write_text(json.dumps({**load(root), name: result}, indent=1) + "\n")
+    (root / FILE).write_text(json.dumps({**kept, name: result}, indent=1) + "\n")
 
 
 def comparisons(results: dict[str, Result]) -> list[Comparison]:

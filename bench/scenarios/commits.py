@@ -98,6 +98,7 @@ PEER = Setup(PROCRASTINATE.name, PROCRASTINATE.name, workers=(), drains=False, s
 SETUPS = [
     Setup("1-worker", "1 worker"),
     Setup("4-workers", "4 workers", FOUR_WORKERS, offered_seconds=35),
+    Setup("32-workers", "32 workers", ("q1",) * 32),
     Setup("8-queues", "8 queues, a worker each", tuple(f"q{n + 1}" for n in range(8)), queues=8),
     Setup("100-tenants", "100 tenant queues", ("q*",), queues=100),
     Setup("paused", "Paused", preparation=PAUSE, drains=False),
