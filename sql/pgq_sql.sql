@@ -379,13 +379,14 @@ set local pgq_install.added_functions = '{
 "_has_started(bigint)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
-"_history_findings()", "_history_row(job,text,jsonb,timestamp with time zone)",
-"_hold_group(queue,text,integer)", "_holder_lookahead()", "_id_as_number(jsonb)",
-"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
-"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
-"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
-"_import_queues()", "_import_schedules(jsonb)", "_imported_id(bigint,text)",
-"_imported_job(jsonb,bigint)", "_index_findings()", "_index_repair(text,text,text,text)",
+"_history_findings()", "_history_partitions()",
+"_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
+"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
+"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
+"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
+"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
+"_index_findings()", "_index_history()", "_index_repair(text,text,text,text)",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -393,7 +394,8 @@ set local pgq_install.added_functions = '{
 "_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
 "_interface()",
 "_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
-"_is_ascending(bigint[])", "_is_dead_letter(jsonb)", "_is_declared_shared()",
+"_irregular_history(bigint[],timestamp with time zone,integer)", "_is_ascending(bigint[])",
+"_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
@@ -459,6 +461,7 @@ set local pgq_install.added_functions = '{
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
+"_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
 "_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
 "_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
@@ -493,12 +496,14 @@ set local pgq_install.added_functions = '{
 "_queue_tail(bigint,timestamp with time zone)", "_read_dead_letter(bigint)", "_reader_findings()",
 "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)",
+"_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
 "_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
-"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
+"_record_discarded_jobs(bigint[])", "_record_errors(bigint[],text[])",
+"_record_expiry_check(bigint,timestamp with time zone)",
 "_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
 "_record_follow_up(bigint,bigint,text,bigint)",
@@ -549,17 +554,17 @@ set local pgq_install.added_functions = '{
 "_schedule_from_json(jsonb)",
 "_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
 "_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
-"_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
-"_search_state_index(jsonb,integer)", "_seconds(double precision)",
-"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
-"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
-"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
-"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
-"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
-"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
-"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
-"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
-"_setting_name(text)",
+"_schema_functions()", "_schema_relations()", "_search_history_index(jsonb,integer)",
+"_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
+"_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
+"_set_advice_state(jsonb)", "_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])",
+"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
+"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
+"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
+"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
+"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
+"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
+"_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
@@ -582,17 +587,17 @@ set local pgq_install.added_functions = '{
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
 "_sweep_bounds(bigint,timestamp with time zone)", "_sweep_crash_counts(integer)",
-"_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)", "_sweep_external_ids(integer)",
-"_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)", "_sweep_group_limits(integer)",
-"_sweep_history()", "_sweep_is_done(bigint,double precision)", "_sweep_job_retentions(integer)",
-"_sweep_keys(bigint,integer,boolean)", "_sweep_lane(bigint,integer,boolean)",
-"_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
-"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
-"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
-"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
-"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
-"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_discarded_jobs(integer)", "_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)",
+"_sweep_external_ids(integer)", "_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)",
+"_sweep_group_limits(integer)", "_sweep_history()", "_sweep_is_done(bigint,double precision)",
+"_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
+"_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
+"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
+"_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
+"_sweep_second(double precision)", "_sweep_side_rows(integer)", "_sweep_step_failures(integer)",
+"_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
+"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
+"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
@@ -619,10 +624,11 @@ set local pgq_install.added_functions = '{
 "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
 "_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
 "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
-"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_keys(jsonb,text[])",
-"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_written_by_this_xact(xid)",
-"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
-"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
+"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
+"_without_causes(text)", "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])",
+"_worker_findings()", "_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])",
+"ack(bigint,bigint,jsonb)", "ack_and_keep(bigint,bigint,interval,jsonb)",
+"ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
 "cancel(bigint,boolean)", "cancel_tree(bigint)",
@@ -772,8 +778,8 @@ set local pgq_install.added_relations = '{
 {dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
 {death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,e6b4034e42c98ffc40632daafd582462},
-{dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {done_job,0db58fe07e06cbf60c14ca1ec479c4c8},
-{done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
+{dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
+{done_job,0db58fe07e06cbf60c14ca1ec479c4c8}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
 {epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
@@ -1355,6 +1361,18 @@ comment on table stopped_attempt is 'Attempts whose leases expired after announc
 comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';
+
+-- discarded_job: the jobs that have left history early, and may still have side rows.
+--
+-- A sweep checks the side rows of a done job only when its history expires. The deletion of the job
+-- skips those that are locked, and may not lock its external ids. _sweep_discarded_jobs finds them
+-- through this table.
+create table discarded_job (
+  job_id bigint primary key
+);
+
+comment on table discarded_job is 'Jobs that have left history early and may still have side rows.';
+comment on column discarded_job.job_id is 'Id of the deleted job.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -2093,6 +2111,7 @@ comment on column dead_scan.waits is
 -- stop logical replicas and fire DDL event triggers.
 --
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
+-- _index_history gives each a further index.
 --
 -- Since release 0003, restore_data also has the keys that _start_of_done reads, even for an acked
 -- job. A new column, or a new comment, would need a lock on the table during the upgrade.
@@ -5240,6 +5259,9 @@ begin
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_early_objects()',
     '_ended_transactions()',
+    '_history_partitions()',
+    '_index_history()',
+    '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_last_failed_run(job,timestamp with time zone)',
@@ -5247,17 +5269,24 @@ begin
     '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
+    '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_discarded_jobs(bigint[])',
     '_sampling_lock_key(bigint)',
+    '_search_history_index(jsonb,integer)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_sweep_discarded_jobs(integer)',
     '_sweep_stopped_attempts(integer)',
+    '_with_postponed_side_rows(bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'discarded_job',
     'stopped_attempt']);
 end
 $$;
@@ -11109,6 +11138,38 @@ $$;
 
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
+-- _history_partitions: returns the partitions of done_job that hold rows, each with its index of
+-- irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.
+--
+-- Locks:  the partitions, in ACCESS SHARE mode.
+-- Raises: nothing.
+-- Notes:  A job is irregular if it was cancelled, or ended before its enqueue time because a clock
+--         was set back. An ack therefore adds no entry. _irregular_history repeats the predicate.
+create or replace function _history_partitions()
+returns table (part regclass, has_index boolean, index_definition text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select p.relid,
+    exists (
+      select from pg_index i
+      where i.indexrelid = to_regclass(quote_ident(n.index_name))
+        and i.indrelid = p.relid and i.indisvalid
+      offset 0),
+    format(
+      '%I on %I.%s (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+      n.index_name, current_schema(), p.relid)
+  from pg_partition_tree('done_job') p
+  cross join lateral (select p.relid::text || '_irregular') n (index_name)
+  where p.isleaf;
+end
+$$;
+
+comment on function _history_partitions is 'Private: returns the partitions of done_job that hold rows, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+
 -- _history_row: returns the row of done_job that records an ended job.
 --
 -- Locks:  none.
@@ -11145,6 +11206,41 @@ as $$
 $$;
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
+
+-- _index_history: builds the index of irregular jobs on each small history partition that lacks it.
+--
+-- Locks:  those partitions, in SHARE mode, until the transaction ends. A partition that cannot be
+--         locked within 20 ms is left for the next call.
+-- Raises: nothing.
+-- Notes:  A build blocks the acks that write to the partition, so an upgrade does not create these
+--         indexes. A large partition gets its index when _sweep_history has emptied it.
+create or replace function _index_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  max_bytes constant bigint := 1024::bigint * 1024;
+  missing record;
+begin
+  for missing in select * from _history_partitions() p where not p.has_index loop
+    begin
+      if pg_relation_size(missing.part) <= max_bytes then
+        execute 'create index ' || missing.index_definition;
+      end if;
+    exception when others then
+      -- An event trigger may forbid DDL, for example. Searches do not need the index.
+      raise debug 'cannot index %: %', missing.part, sqlerrm;
+    end;
+  end loop;
+exception when lock_not_available then
+  null;  -- Another transaction is truncating a partition.
+end
+$$;
+
+comment on function _index_history is 'Private: builds the index of irregular jobs on each small history partition that lacks it.';
 
 -- _letter_of: returns the live dead letter of a job, or null.
 --
@@ -11203,6 +11299,34 @@ end
 $$;
 
 comment on function _link_dead_letter is 'Private: ensures that a dead letter''s error history has an entry of the job that died.';
+
+-- _next_side_row_check: returns one row with the time at which a sweep next checks a side row that
+-- lives as long as its job is stored.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `created_at` is null for a row that does not record its age.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _next_side_row_check(
+  job_id bigint,
+  created_at timestamptz,
+  clock timestamptz
+)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select coalesce(
+    -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
+    -- restored. The limit applies to the jobs that are discarded after a downgrade.
+    (select least(d.keep_until, clock + interval '14 days') from done_job d
+     where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
+     limit 1),
+    clock + case when created_at is null then interval '6 hours'
+      else greatest(least(4 * (clock - created_at), '24 hours'), '10 minutes') end)
+$$;
+
+comment on function _next_side_row_check is 'Private: returns one row with the time at which a sweep next checks a side row that lives as long as its job is stored.';
 
 -- _note_custom_lease: ensures that custom_lease covers the leases of a claim with its own
 -- visibility_timeout, and returns that timeout. For a day or more it returns null instead, and the
@@ -11473,7 +11597,9 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
-  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update attempt_start s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -11485,7 +11611,6 @@ comment on function _sweep_attempt_starts is 'Private: checks up to n rows of at
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql
@@ -11514,7 +11639,7 @@ begin
     where not exists (select from _stored_job(x.id, clock) offset 0));
   delete from job_error e where e.job_id = any (gone);
   update job_error e
-  set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(e.job_id, e.failed_at, clock))
   where e.job_id = any (due) and e.number = 1;
   return cardinality(due) = n;
 end
@@ -11526,7 +11651,7 @@ comment on function _sweep_errors is 'Private: checks up to n error histories, d
 -- removed.
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call.
+--         cannot be locked within 20 ms is left for the next call. Then as _index_history.
 -- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
@@ -11578,6 +11703,7 @@ begin
       exit;
     end;
   end loop;
+  perform _index_history();
   return removed;
 end
 $$;
@@ -11613,7 +11739,9 @@ begin
   end if;
   delete from retry_state s
   where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
-  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -11649,7 +11777,9 @@ begin
   end if;
   delete from step_failure f
   where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
-  update step_failure f set sweep_at = clock + interval '6 hours' where f.ctid = any (due);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -11661,8 +11791,7 @@ comment on function _sweep_step_failures is 'Private: checks up to n rows of ste
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
---         A call deletes at most 20 * n rows, and the rows with sweep_at last.
+-- Notes:  A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean
 language plpgsql
@@ -11695,7 +11824,7 @@ begin
     select distinct x.id from unnest(ids) x (id)
     where not exists (select from _stored_job(x.id, clock) offset 0));
   update job_step s
-  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(s.job_id, s.created_at, clock))
   where s.ctid = any (due) and s.job_id <> all (gone);
   more := _delete_steps(gone, 20::bigint * n);
   return more or cardinality(due) = n;
@@ -11703,6 +11832,41 @@ end
 $$;
 
 comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+-- _with_postponed_side_rows: returns those of the jobs that have a side row whose next check
+-- _next_side_row_check may have chosen.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A row that is due counts too, because a concurrent sweep may be postponing it.
+create or replace function _with_postponed_side_rows(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select s.job_id from attempt_start s where s.job_id = any (ids)
+    union
+    select e.job_id from job_error e where e.job_id = any (ids)
+    union
+    select s.job_id from job_step s where s.job_id = any (ids)
+    union
+    select f.job_id from step_failure f where f.job_id = any (ids)
+    union
+    select s.job_id from retry_state s where s.job_id = any (ids)
+    union
+    -- _sweep_discarded_jobs sets the time to -infinity.
+    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
+end
+$$;
+
+comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
 
 -- _add_dead_scan: adds a range to dead_scan.
 --
@@ -14108,7 +14272,6 @@ comment on function _resolve_key is 'Private: decides whether a job with a dedup
 --
 -- Locks:  the first row of each id (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_external_ids(n integer)
 returns boolean
 language plpgsql
@@ -14137,7 +14300,7 @@ begin
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
       update job_external_id x
-      set sweep_at = clock + greatest(least(4 * (clock - x.created_at), '24 hours'), '10 minutes')
+      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;
@@ -17823,6 +17986,27 @@ $$;
 
 comment on function _move_to_dead is 'Private: replaces jobs with dead letters or dead_job rows and returns their number. A job becomes a dead letter if its queue''s dead-letter queue is in dlq_ids.';
 
+-- _record_discarded_jobs: makes the next sweep delete the side rows that remain of jobs that have
+-- left history early.
+--
+-- Locks:  the new rows of discarded_job.
+-- Raises: nothing.
+-- Notes:  Call it after _delete_side_rows.
+create or replace function _record_discarded_jobs(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into discarded_job (job_id)
+  select unnest(_with_postponed_side_rows(ids))
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_discarded_jobs is 'Private: makes the next sweep delete the side rows that remain of jobs that have left history early.';
+
 -- _release_keys_and_slots: releases the dedup keys and group slots of deleted jobs, and notifies
 -- the idle consumers of queues with max_running.
 --
@@ -17927,12 +18111,60 @@ begin
     ) j
     limit bound
   ) x
-  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
+  -- Each use of a large payload fetches it again, so one call both tests and returns it.
+  cross join jsonb_to_record(jsonb_path_query_first(x.payload, 'strict $ ? (@.type() == "object")'))
     p (schema text, queue text, reason text, error text);
 end
 $$;
 
 comment on function _scan_dead_letters is 'Private: reads up to `bound` live jobs of a dead-letter queue, latest first.';
+
+-- _sweep_discarded_jobs: deletes the remaining side rows of up to n jobs in discarded_job, and
+-- returns whether more may be due.
+--
+-- Locks:  the rows of discarded_job and the first rows of external ids (SKIP LOCKED); as
+--         _delete_side_rows.
+-- Raises: nothing.
+create or replace function _sweep_discarded_jobs(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
+  gone bigint[];
+  skipped bigint[];
+begin
+  if cardinality(ids) = 0 then
+    return false;
+  end if;
+  -- An import can bring a job back with the same id.
+  gone := array(
+    select x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  perform _delete_side_rows(gone);
+  -- _sweep_external_ids decides whether an id is free.
+  update job_external_id e
+  set sweep_at = '-infinity'
+  where e.ctid = any (array(
+    select x.ctid from job_external_id x
+    where x.job_id = any (gone) and x.number = 1
+    for update skip locked));
+
+  skipped := _with_postponed_side_rows(gone);
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
+end
+$$;
+
+comment on function _sweep_discarded_jobs is 'Private: deletes the remaining side rows of up to n jobs in discarded_job, and returns whether more may be due.';
 
 -- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
 -- stored, and returns whether more may be due.
@@ -17948,6 +18180,7 @@ set search_path from current
 as $$
 begin
   return true = any (array[
+    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
@@ -29620,6 +29853,50 @@ end;
 
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
 
+-- _irregular_history: returns the ids of up to n jobs in history. If there are fewer, they include
+-- all irregular jobs of these queues that were enqueued since a time; see _history_partitions.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set enable_incremental_sort = off
+set jit = off
+as $$
+declare
+  -- The order allows only the index of irregular jobs, whatever the statistics.
+  with_index constant text := $sql$
+    select array(
+      select d.id from %s d
+      where d.queue_id = any ($1) and d.enqueued_at >= $2
+        and (d.outcome = 'cancelled' or d.done_at < d.enqueued_at)
+      order by d.queue_id, d.enqueued_at
+      limit $3)$sql$;
+  -- A condition would make the scan read more than n jobs.
+  without_index constant text := 'select array(select d.id from %s d order by d.id limit $3)';
+  partition record;
+  ids bigint[] := '{}'::bigint[];
+  more bigint[];
+begin
+  for partition in select * from _history_partitions() p where pg_relation_size(p.part) > 0 loop
+    execute format(
+      case when partition.has_index then with_index else without_index end, partition.part)
+    into more using queue_ids, since, n - cardinality(ids);
+    ids := ids || more;
+    exit when cardinality(ids) = n;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_partitions.';
+
 -- _live_state: returns the state of a live job, as in the view jobs.
 --
 -- Locks:  none.
@@ -29645,8 +29922,8 @@ comment on function _live_state is 'Private: returns the state of a live job, as
 -- Raises: nothing.
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
---         jobs of all queues by id, and an index on payload or state. The steps double, so the
---         cost is proportional to that of the cheapest way, regardless of statistics.
+--         jobs of all queues by id, and an index on payload, state or time. The steps double, so
+--         the cost is proportional to that of the cheapest way, regardless of statistics.
 --         In descending order, "after" and "first" refer to that order.
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
@@ -29729,6 +30006,8 @@ begin
       indexed := _search_payload_index(source, filter -> 'payload_has', step);
       if indexed is null and source = 'job' and filter ->> 'state' is not null then
         indexed := _search_state_index(filter, step);
+      elsif indexed is null and source = 'done_job' then
+        indexed := _search_history_index(filter, step);
       end if;
       continue when indexed is null or cardinality(indexed) = step;
       for job_id, job_state in
@@ -29822,6 +30101,25 @@ end
 $$;
 
 comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order or its reverse.';
+
+-- _recent_history: returns the ids of up to n jobs of these queues that have ended since a time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner settings are those of _search_history_index.
+create or replace function _recent_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select d.id from done_job d where d.queue_id = any (queue_ids) and d.done_at >= since limit n);
+end
+$$;
+
+comment on function _recent_history is 'Private: returns the ids of up to n jobs of these queues that have ended since a time.';
 
 -- _retry_error: returns the last error of a retrying job.
 --
@@ -30133,6 +30431,65 @@ end
 $$;
 
 comment on function _scan_substates is 'Private: returns the jobs of these queues that have a substate, at a bounded cost.';
+
+-- _search_history_index: returns fewer than n ids that include all jobs of done_job that match a
+-- filter, or null if no index narrows the search that far.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _search_history_index(filter jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  only_cancelled constant boolean := (filter -> 'state' ? 'done') is false
+    and (filter -> 'state' ? 'cancelled');
+  ended_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'ended_within')::interval);
+  enqueued_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'newer_than')::interval);
+  queue_ids bigint[];
+  ids bigint[];
+begin
+  if not only_cancelled and num_nonnulls(ended_since, enqueued_since) = 0 then
+    return null;
+  end if;
+  queue_ids := case when filter ->> 'queue' is null then array(select distinct q.id from queue q)
+    else _queue_ids(filter ->> 'queue') end;
+
+  if only_cancelled then
+    ids := _irregular_history(queue_ids, coalesce(enqueued_since, '-infinity'), n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  if ended_since is not null then
+    ids := _recent_history(queue_ids, ended_since, n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  -- A job that was enqueued in the period has also ended in it, unless it is irregular.
+  if enqueued_since is not null then
+    ids := _irregular_history(queue_ids, enqueued_since, n);
+    ids := ids || _recent_history(queue_ids, enqueued_since, n - cardinality(ids));
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+  return null;
+end
+$$;
+
+comment on function _search_history_index is 'Private: returns fewer than n ids that include all jobs of done_job that match a filter, or null if no index narrows the search that far.';
 
 -- _search_payload_index: returns the ids of up to n jobs of one table whose payload contains a
 -- value. Returns null unless the user has created a GIN index on that table's payload.
@@ -30527,6 +30884,7 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_custom_plan
 set jit = off
 as $$
 begin
@@ -30536,6 +30894,8 @@ begin
     select a.queue, a.state, count(*)
     from all_jobs a
     where count_jobs.state is null or a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
     group by a.queue, a.state
     order by a.queue, a.state;
   else
@@ -33575,7 +33935,7 @@ $comment$;
 
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row; as _delete_side_rows.
+-- Locks:  the history row; as _delete_side_rows and _record_discarded_jobs.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -33594,6 +33954,7 @@ begin
     return _live_dead_or_gone(job_id);
   end if;
   perform _delete_side_rows(array[job_id]);
+  perform _record_discarded_jobs(array[job_id]);
   return 'discarded';
 end
 $$;
@@ -35224,6 +35585,8 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
+    ('discarded_job_pkey', 'discarded_job', 'primary',
+      '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
     ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
@@ -35434,7 +35797,7 @@ comment on function _empty_legacy_tables is 'Private: returns the history tables
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
 -- their hashes for doctor. It also completes the schema's comment.
 --
--- Locks:  as _sync_access_grants.
+-- Locks:  as _index_history and _sync_access_grants.
 -- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
 --         catalog then shows that function twice.
 create or replace function _finish_release()
@@ -35450,6 +35813,10 @@ begin
   -- A release creates its new tables as logged.
   if _is_unlogged() then
     perform _apply_storage(true);
+  end if;
+  -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
+  if not exists (select from queue) then
+    perform _index_history();
   end if;
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
@@ -35710,7 +36077,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state']),
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -36569,6 +36936,7 @@ begin
   end if;
   perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_discarded_jobs(finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(

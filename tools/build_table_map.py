@@ -21,7 +21,7 @@ FEATURES = {
     "Queues and live jobs": """queue queue_option queue_pause given_retry_limit lane mark job
         passed_producer""",
     "Attempts and errors": """job_error retry_state run_limit attempt_start custom_lease
-        starts_known_from""",
+        starts_known_from discarded_job""",
     "Crashes": "suspect crash_count stopping_lease stopped_attempt",
     "Dead jobs and follow-up jobs": """dead_job job_retention dead_purge dead_scan failure_hook
         follow_up""",

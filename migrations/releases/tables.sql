@@ -188,6 +188,10 @@ create table stopped_attempt (
   primary key (job_id, number)
 );
 
+create table discarded_job (
+  job_id bigint primary key
+);
+
 create table run_limit (
   job_id bigint not null,
   token bigint not null,

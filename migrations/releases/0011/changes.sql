@@ -53,6 +53,397 @@ return _maintenance_is_due(queue_id, _now())
 
 comment on function _claim_must_maintain is 'Private: returns whether a claim maintains its queue, unless another session does.';
 
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  copied bigint[],
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
+  perform _notify_running(unfinished);
+  with live as (
+    delete from job j where j.id = any (unfinished) returning j.id
+  ), dead as (
+    delete from dead_job d where d.id = any (unfinished) returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_discarded_jobs(finished);
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
+language sql
+immutable
+set search_path from current
+as $$
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('discarded_job_pkey', 'discarded_job', 'primary',
+      '(job_id)'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
+      '(id, keep_until)'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until) where isfinite(counted_until)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
+$$;
+
+create or replace function _finish_release()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
+    perform _require_read_committed('a migration that overlaps a change of privileges');
+  end if;
+  -- A release creates its new tables as logged.
+  if _is_unlogged() then
+    perform _apply_storage(true);
+  end if;
+  -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
+  if not exists (select from queue) then
+    perform _index_history();
+  end if;
+  -- Only the comment of prelude.sql is extended. One that the owner has written stays.
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = split_part(_schema_comment(), E'\n', 1)
+  then
+    execute format('comment on schema %I is %L', current_schema(), _schema_comment());
+  end if;
+  perform _sync_access_grants();
+  perform _apply_grants();
+  if not _is_subscriber() then
+    delete from routine r where true;
+    insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
+  end if;
+end
+$$;
+
+create or replace function _history_partitions()
+returns table (part regclass, has_index boolean, index_definition text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select p.relid,
+    exists (
+      select from pg_index i
+      where i.indexrelid = to_regclass(quote_ident(n.index_name))
+        and i.indrelid = p.relid and i.indisvalid
+      offset 0),
+    format(
+      '%I on %I.%s (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+      n.index_name, current_schema(), p.relid)
+  from pg_partition_tree('done_job') p
+  cross join lateral (select p.relid::text || '_irregular') n (index_name)
+  where p.isleaf;
+end
+$$;
+
+comment on function _history_partitions is 'Private: returns the partitions of done_job that hold rows, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+
+create or replace function _index_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  max_bytes constant bigint := 1024::bigint * 1024;
+  missing record;
+begin
+  for missing in select * from _history_partitions() p where not p.has_index loop
+    begin
+      if pg_relation_size(missing.part) <= max_bytes then
+        execute 'create index ' || missing.index_definition;
+      end if;
+    exception when others then
+      -- An event trigger may forbid DDL, for example. Searches do not need the index.
+      raise debug 'cannot index %: %', missing.part, sqlerrm;
+    end;
+  end loop;
+exception when lock_not_available then
+  null;  -- Another transaction is truncating a partition.
+end
+$$;
+
+comment on function _index_history is 'Private: builds the index of irregular jobs on each small history partition that lacks it.';
+
+create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set enable_incremental_sort = off
+set jit = off
+as $$
+declare
+  -- The order allows only the index of irregular jobs, whatever the statistics.
+  with_index constant text := $sql$
+    select array(
+      select d.id from %s d
+      where d.queue_id = any ($1) and d.enqueued_at >= $2
+        and (d.outcome = 'cancelled' or d.done_at < d.enqueued_at)
+      order by d.queue_id, d.enqueued_at
+      limit $3)$sql$;
+  -- A condition would make the scan read more than n jobs.
+  without_index constant text := 'select array(select d.id from %s d order by d.id limit $3)';
+  partition record;
+  ids bigint[] := '{}'::bigint[];
+  more bigint[];
+begin
+  for partition in select * from _history_partitions() p where pg_relation_size(p.part) > 0 loop
+    execute format(
+      case when partition.has_index then with_index else without_index end, partition.part)
+    into more using queue_ids, since, n - cardinality(ids);
+    ids := ids || more;
+    exit when cardinality(ids) = n;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_partitions.';
+
 create or replace function _is_maintained_by_others(queue_id bigint)
 returns boolean
 language plpgsql
@@ -221,6 +612,128 @@ comment on function _maintain_for_claim is 'Private: runs the bounded maintenanc
 
 comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
+create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
+returns table (job_id bigint, job_state text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+  sources text[] := _filter_sources(filter);
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := coalesce(after, 0);
+  first_step constant integer := 250;
+  max_step constant integer := 1000000;
+  step integer := first_step;
+  whole_queue boolean := filter ->> 'queue' is not null;
+  wanted integer := n;
+  scan record;
+  source text;
+  parent constant bigint := (filter ->> 'parent_id')::bigint;
+  indexed bigint[] := coalesce(
+    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
+  -- Matches from an index count towards n once the scan by id has passed them.
+  ahead bigint[] := '{}'::bigint[];
+begin
+  if indexed is not null then
+    return query
+    select s.job_id, s.job_state
+    from _scan_jobs(filter, indexed) s
+    where s.matches and direction * s.job_id > direction * last_id;
+    return;
+  end if;
+  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
+    while n is null or wanted > 0 loop
+      indexed := _linked_children(parent, last_id, step, direction);
+      for job_id, job_state in
+        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
+      loop
+        wanted := wanted - 1;
+        return next;
+      end loop;
+      last_id := indexed[step];
+      exit when last_id is null;
+    end loop;
+    return;
+  end if;
+  if filter ? 'dedup_key' and 'job' = any (sources) then
+    for job_id, job_state in
+      select s.job_id, s.job_state
+      from _scan_jobs(filter,
+        _key_holders(filter ->> 'dedup_key', _queue_ids(filter ->> 'queue')), sources => '{job}') s
+      where s.matches and direction * s.job_id > direction * last_id
+    loop
+      ahead := ahead || job_id;
+      return next;
+    end loop;
+    sources := array_remove(sources, 'job');
+  end if;
+  while n is null
+    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
+  loop
+    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and follows) as ids,
+      array_agg(s.job_state) filter (where s.matches and follows) as states
+    into scan
+    from _scan_jobs(
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
+    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
+    if whole_queue and not scan.complete then
+      whole_queue := false;
+      continue;
+    end if;
+    return query select * from unnest(scan.ids, scan.states);
+    wanted := wanted - coalesce(cardinality(scan.ids), 0);
+    exit when scan.complete or wanted <= 0;
+    last_id := scan.last_id;
+
+    foreach source in array sources loop
+      indexed := _search_payload_index(source, filter -> 'payload_has', step);
+      if indexed is null and source = 'job' and filter ->> 'state' is not null then
+        indexed := _search_state_index(filter, step);
+      elsif indexed is null and source = 'done_job' then
+        indexed := _search_history_index(filter, step);
+      end if;
+      continue when indexed is null or cardinality(indexed) = step;
+      for job_id, job_state in
+        select s.job_id, s.job_state
+        from _scan_jobs(filter, indexed, sources => array[source]) s
+        where s.matches and direction * s.job_id > direction * last_id
+      loop
+        ahead := ahead || job_id;
+        return next;
+      end loop;
+      sources := array_remove(sources, source);
+    end loop;
+    step := least(2 * step, max_step);
+    whole_queue := filter ->> 'queue' is not null;
+  end loop;
+end
+$$;
+
+create or replace function _next_side_row_check(
+  job_id bigint,
+  created_at timestamptz,
+  clock timestamptz
+)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select coalesce(
+    -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
+    -- restored. The limit applies to the jobs that are discarded after a downgrade.
+    (select least(d.keep_until, clock + interval '14 days') from done_job d
+     where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
+     limit 1),
+    clock + case when created_at is null then interval '6 hours'
+      else greatest(least(4 * (clock - created_at), '24 hours'), '10 minutes') end)
+$$;
+
+comment on function _next_side_row_check is 'Private: returns one row with the time at which a sweep next checks a side row that lives as long as its job is stored.';
+
 create or replace function _own_objects()
 returns table (kind text, name text)
 language plpgsql
@@ -237,6 +750,9 @@ begin
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_early_objects()',
     '_ended_transactions()',
+    '_history_partitions()',
+    '_index_history()',
+    '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_last_failed_run(job,timestamp with time zone)',
@@ -244,17 +760,24 @@ begin
     '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
+    '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_discarded_jobs(bigint[])',
     '_sampling_lock_key(bigint)',
+    '_search_history_index(jsonb,integer)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_sweep_discarded_jobs(integer)',
     '_sweep_stopped_attempts(integer)',
+    '_with_postponed_side_rows(bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'discarded_job',
     'stopped_attempt']);
 end
 $$;
@@ -353,6 +876,35 @@ begin
   end if;
 end
 $$;
+
+create or replace function _recent_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select d.id from done_job d where d.queue_id = any (queue_ids) and d.done_at >= since limit n);
+end
+$$;
+
+comment on function _recent_history is 'Private: returns the ids of up to n jobs of these queues that have ended since a time.';
+
+create or replace function _record_discarded_jobs(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into discarded_job (job_id)
+  select unnest(_with_postponed_side_rows(ids))
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_discarded_jobs is 'Private: makes the next sweep delete the side rows that remain of jobs that have left history early.';
 
 create or replace function _run_maintenance_steps(
   queue_id bigint,
@@ -464,6 +1016,94 @@ return hashfloat8extended(-interval_number::double precision, 'worker_report'::r
 
 comment on function _sampling_lock_key is 'Private: returns the key of the advisory lock that selects one consumer to read pg_locks in the interval with this number.';
 
+create or replace function _scan_dead_letters(queue_id bigint, bound integer)
+returns table (id bigint, origin text, reason text, error text, dead_at timestamptz, exact boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select x.id, case when p.schema = 'pgq_sql.dead-letter.v1' then p.queue end, p.reason, p.error,
+    x.enqueued_at, count(*) over () < bound
+  from (
+    select j.*
+    from _queue_lanes(queue_id, clock) l
+    cross join lateral (
+      select r.id, r.enqueued_at, r.payload
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
+      order by r.run_at desc, r.id desc
+      limit bound
+    ) j
+    limit bound
+  ) x
+  -- Each use of a large payload fetches it again, so one call both tests and returns it.
+  cross join jsonb_to_record(jsonb_path_query_first(x.payload, 'strict $ ? (@.type() == "object")'))
+    p (schema text, queue text, reason text, error text);
+end
+$$;
+
+create or replace function _search_history_index(filter jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  only_cancelled constant boolean := (filter -> 'state' ? 'done') is false
+    and (filter -> 'state' ? 'cancelled');
+  ended_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'ended_within')::interval);
+  enqueued_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'newer_than')::interval);
+  queue_ids bigint[];
+  ids bigint[];
+begin
+  if not only_cancelled and num_nonnulls(ended_since, enqueued_since) = 0 then
+    return null;
+  end if;
+  queue_ids := case when filter ->> 'queue' is null then array(select distinct q.id from queue q)
+    else _queue_ids(filter ->> 'queue') end;
+
+  if only_cancelled then
+    ids := _irregular_history(queue_ids, coalesce(enqueued_since, '-infinity'), n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  if ended_since is not null then
+    ids := _recent_history(queue_ids, ended_since, n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  -- A job that was enqueued in the period has also ended in it, unless it is irregular.
+  if enqueued_since is not null then
+    ids := _irregular_history(queue_ids, enqueued_since, n);
+    ids := ids || _recent_history(queue_ids, enqueued_since, n - cardinality(ids));
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+  return null;
+end
+$$;
+
+comment on function _search_history_index is 'Private: returns fewer than n ids that include all jobs of done_job that match a filter, or null if no index narrows the search that far.';
+
 comment on function _set_advice_state is 'Private: stores a row of _advice_observations for the session''s next wait_advice.';
 
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
@@ -494,6 +1134,240 @@ end
 $$;
 
 comment on function _starts_with_expired_job is 'Private: returns whether the first unclaimed job of any lane of a queue has expired.';
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+create or replace function _sweep_attempt_starts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from attempt_start s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from attempt_start s
+  where s.ctid = any (due)
+    and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
+  update attempt_start s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_discarded_jobs(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
+  gone bigint[];
+  skipped bigint[];
+begin
+  if cardinality(ids) = 0 then
+    return false;
+  end if;
+  -- An import can bring a job back with the same id.
+  gone := array(
+    select x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  perform _delete_side_rows(gone);
+  -- _sweep_external_ids decides whether an id is free.
+  update job_external_id e
+  set sweep_at = '-infinity'
+  where e.ctid = any (array(
+    select x.ctid from job_external_id x
+    where x.job_id = any (gone) and x.number = 1
+    for update skip locked));
+
+  skipped := _with_postponed_side_rows(gone);
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
+end
+$$;
+
+comment on function _sweep_discarded_jobs is 'Private: deletes the remaining side rows of up to n jobs in discarded_job, and returns whether more may be due.';
+
+create or replace function _sweep_errors(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant bigint[] := array(
+    select e.job_id from job_error e
+    where e.sweep_at <= clock
+    order by e.sweep_at
+    limit n
+    for update skip locked);
+  gone bigint[];
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  gone := array(
+    select x.id from unnest(due) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  delete from job_error e where e.job_id = any (gone);
+  update job_error e
+  set sweep_at = (select * from _next_side_row_check(e.job_id, e.failed_at, clock))
+  where e.job_id = any (due) and e.number = 1;
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_external_ids(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due record;
+  checked integer := 0;
+begin
+  for due in
+    select x.queue_id, x.external_id from job_external_id x
+    where x.sweep_at <= clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  loop
+    checked := checked + 1;
+    if _external_id_holder(due.queue_id, due.external_id) is null then
+      delete from job_external_id x
+      where x.external_id = due.external_id and x.queue_id = due.queue_id;
+    else
+      update job_external_id x
+      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
+      where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
+    end if;
+  end loop;
+  return found and checked = n;
+end
+$$;
+
+create or replace function _sweep_history()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := _expired_legacy_tables(today);
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
+  loop
+    begin
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_history(part, today);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
+      -- new rows.
+      continue when pg_partition_root(part) is not null
+        and (upper(_expiry_days(part)) <= today) is not true;
+      execute format('truncate %1$s; analyze %1$s', part);
+      removed := removed + 1;
+    exception when lock_not_available or object_in_use then
+      exit;
+    end;
+  end loop;
+  perform _index_history();
+  return removed;
+end
+$$;
 
 create or replace function _sweep_queue(
   queue_id bigint,
@@ -555,6 +1429,206 @@ begin
   end if;
   stranded := _retry_unparks(queue_id, n);
   perform _spend_budget('unparks', stranded);
+end
+$$;
+
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (array[
+    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_retry_states(n)]);
+end
+$$;
+
+create or replace function _sweep_step_failures(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from step_failure f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from step_failure f
+  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_steps(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+  ids bigint[];
+  gone bigint[];
+  more boolean;
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into due, ids
+  from (
+    select s.ctid, s.job_id from job_step s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked
+  ) x;
+  if due is null then
+    return false;
+  end if;
+  gone := array(
+    select distinct x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  update job_step s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, s.created_at, clock))
+  where s.ctid = any (due) and s.job_id <> all (gone);
+  more := _delete_steps(gone, 20::bigint * n);
+  return more or cardinality(due) = n;
+end
+$$;
+
+create or replace function _with_postponed_side_rows(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select s.job_id from attempt_start s where s.job_id = any (ids)
+    union
+    select e.job_id from job_error e where e.job_id = any (ids)
+    union
+    select s.job_id from job_step s where s.job_id = any (ids)
+    union
+    select f.job_id from step_failure f where f.job_id = any (ids)
+    union
+    select s.job_id from retry_state s where s.job_id = any (ids)
+    union
+    -- _sweep_discarded_jobs sets the time to -infinity.
+    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
+end
+$$;
+
+comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
+
+create or replace function count_jobs(queue text default null, state text default null)
+returns setof job_count
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_custom_plan
+set jit = off
+as $$
+begin
+  perform _check_filter(count_jobs.queue, count_jobs.state);
+  if count_jobs.queue is null then
+    return query
+    select a.queue, a.state, count(*)
+    from all_jobs a
+    where count_jobs.state is null or a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
+    group by a.queue, a.state
+    order by a.queue, a.state;
+  else
+    return query
+    select count_jobs.queue, s.job_state, count(*)
+    from _scan_jobs(jsonb_build_object('queue', queue, 'state', state)) s
+    where s.matches
+    group by s.job_state
+    order by s.job_state;
+  end if;
+end
+$$;
+
+create or replace function discard_done(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('discard_done');
+  if not _delete_done_job(job_id) then
+    return _live_dead_or_gone(job_id);
+  end if;
+  perform _delete_side_rows(array[job_id]);
+  perform _record_discarded_jobs(array[job_id]);
+  return 'discarded';
 end
 $$;
 
@@ -875,6 +1949,10 @@ Example:
   select poll_ms from pgq_sql.wait_advice();
   -- null
 $comment$;
+
+comment on table discarded_job is 'Jobs that have left history early and may still have side rows.';
+
+comment on column discarded_job.job_id is 'Id of the deleted job.';
 
 comment on function _advice_state is null;
 

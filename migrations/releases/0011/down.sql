@@ -6,3 +6,4 @@ begin
 end $$;
 
 -- At the next downgrade.
+drop table if exists discarded_job;

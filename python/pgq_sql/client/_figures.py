@@ -31,6 +31,9 @@ BOUND = 250
 UNSAMPLED_BOUND = 1000
 """The bound of all counts if `estimate_jobs` is unavailable, because any queue may be large."""
 
+_SCATTERED = 2000
+"""The most jobs that are counted in one queue's part of a large history. Each has its own page."""
+
 _RECOUNTED = 20
 """The number of smaller queues that get a query of their own beside a large one."""
 
@@ -106,7 +109,11 @@ class Figures:
 
     def is_large(self, queue: str | None, history: bool = False) -> bool:
         """Return whether a queue's live and dead jobs, or its history, are too many to count."""
-        return not self.has_sample or (queue, history) in self._large
+        if not self.has_sample or (queue, history) in self._large:
+            return True
+        if history and (None, True) in self._large:
+            return self.estimate(HISTORY, queue=queue).value > _SCATTERED
+        return False
 
     def bound(self, queue: str | None) -> int:
         """Return the number of jobs at which to stop counting."""

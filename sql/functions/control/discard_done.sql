@@ -1,6 +1,6 @@
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row; as _delete_side_rows.
+-- Locks:  the history row; as _delete_side_rows and _record_discarded_jobs.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -19,6 +19,7 @@ begin
     return _live_dead_or_gone(job_id);
   end if;
   perform _delete_side_rows(array[job_id]);
+  perform _record_discarded_jobs(array[job_id]);
   return 'discarded';
 end
 $$;

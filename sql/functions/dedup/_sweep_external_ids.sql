@@ -3,7 +3,6 @@
 --
 -- Locks:  the first row of each id (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_external_ids(n integer)
 returns boolean
 language plpgsql
@@ -32,7 +31,7 @@ begin
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
       update job_external_id x
-      set sweep_at = clock + greatest(least(4 * (clock - x.created_at), '24 hours'), '10 minutes')
+      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;

@@ -32,7 +32,8 @@ begin
     ) j
     limit bound
   ) x
-  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
+  -- Each use of a large payload fetches it again, so one call both tests and returns it.
+  cross join jsonb_to_record(jsonb_path_query_first(x.payload, 'strict $ ? (@.type() == "object")'))
     p (schema text, queue text, reason text, error text);
 end
 $$;

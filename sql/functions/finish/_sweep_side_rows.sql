@@ -12,6 +12,7 @@ set search_path from current
 as $$
 begin
   return true = any (array[
+    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),

@@ -28,7 +28,9 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
-  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update attempt_start s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;

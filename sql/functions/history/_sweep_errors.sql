@@ -3,7 +3,6 @@
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql
@@ -32,7 +31,7 @@ begin
     where not exists (select from _stored_job(x.id, clock) offset 0));
   delete from job_error e where e.job_id = any (gone);
   update job_error e
-  set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(e.job_id, e.failed_at, clock))
   where e.job_id = any (due) and e.number = 1;
   return cardinality(due) = n;
 end

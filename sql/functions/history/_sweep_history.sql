@@ -2,7 +2,7 @@
 -- removed.
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call.
+--         cannot be locked within 20 ms is left for the next call. Then as _index_history.
 -- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
@@ -54,6 +54,7 @@ begin
       exit;
     end;
   end loop;
+  perform _index_history();
   return removed;
 end
 $$;

@@ -27,7 +27,9 @@ begin
   end if;
   delete from retry_state s
   where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
-  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;

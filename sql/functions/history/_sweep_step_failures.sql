@@ -27,7 +27,9 @@ begin
   end if;
   delete from step_failure f
   where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
-  update step_failure f set sweep_at = clock + interval '6 hours' where f.ctid = any (due);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;

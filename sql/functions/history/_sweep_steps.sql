@@ -3,8 +3,7 @@
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
---         A call deletes at most 20 * n rows, and the rows with sweep_at last.
+-- Notes:  A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean
 language plpgsql
@@ -37,7 +36,7 @@ begin
     select distinct x.id from unnest(ids) x (id)
     where not exists (select from _stored_job(x.id, clock) offset 0));
   update job_step s
-  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(s.job_id, s.created_at, clock))
   where s.ctid = any (due) and s.job_id <> all (gone);
   more := _delete_steps(gone, 20::bigint * n);
   return more or cardinality(due) = n;

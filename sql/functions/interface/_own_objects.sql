@@ -22,6 +22,9 @@ begin
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_early_objects()',
     '_ended_transactions()',
+    '_history_partitions()',
+    '_index_history()',
+    '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_last_failed_run(job,timestamp with time zone)',
@@ -29,17 +32,24 @@ begin
     '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
+    '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_discarded_jobs(bigint[])',
     '_sampling_lock_key(bigint)',
+    '_search_history_index(jsonb,integer)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_sweep_discarded_jobs(integer)',
     '_sweep_stopped_attempts(integer)',
+    '_with_postponed_side_rows(bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'discarded_job',
     'stopped_attempt']);
 end
 $$;

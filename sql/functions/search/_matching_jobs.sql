@@ -5,8 +5,8 @@
 -- Raises: nothing.
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
---         jobs of all queues by id, and an index on payload or state. The steps double, so the
---         cost is proportional to that of the cheapest way, regardless of statistics.
+--         jobs of all queues by id, and an index on payload, state or time. The steps double, so
+--         the cost is proportional to that of the cheapest way, regardless of statistics.
 --         In descending order, "after" and "first" refer to that order.
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
@@ -89,6 +89,8 @@ begin
       indexed := _search_payload_index(source, filter -> 'payload_has', step);
       if indexed is null and source = 'job' and filter ->> 'state' is not null then
         indexed := _search_state_index(filter, step);
+      elsif indexed is null and source = 'done_job' then
+        indexed := _search_history_index(filter, step);
       end if;
       continue when indexed is null or cardinality(indexed) = step;
       for job_id, job_state in

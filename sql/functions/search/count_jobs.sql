@@ -8,6 +8,7 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_custom_plan
 set jit = off
 as $$
 begin
@@ -17,6 +18,8 @@ begin
     select a.queue, a.state, count(*)
     from all_jobs a
     where count_jobs.state is null or a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
     group by a.queue, a.state
     order by a.queue, a.state;
   else

@@ -29,7 +29,8 @@ STORAGE = """
     where relnamespace = 'pgq_sql'::regnamespace and relkind not in ('v', 'c')
       and relname !~ '^(job_wait|pruned_pause|death_count|given_retry_limit|task_minute)'
       and relname !~ '^(crash_count|failure_hook|follow_up|step_failure|queue_pause)'
-      and relname !~ '^(passed_producer|retry_state|stopping_lease|stopped_attempt)'"""
+      and relname !~ '^(passed_producer|retry_state|stopping_lease|stopped_attempt)'
+      and relname !~ '^discarded_job'"""
 
 
 @pytest.fixture

@@ -156,3 +156,10 @@ def test_release_of_an_unknown_task_ignores_the_locked_start_of_an_earlier_attem
     then = {"array_agg(unknown_task order by token) from attempt_start": [None, True]}
     jobs = [(1, "ready", 0, 2)]
     stage.race(Race(given, lock_all("attempt_start"), release, "released", jobs, then=then))
+
+
+def test_sweep_skips_a_locked_record_of_a_discarded_job(stage):
+    stage.conn.execute("insert into discarded_job values (1)")
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from discarded_job"
+    stage.race(Race([], lock_all("discarded_job"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0

@@ -119,6 +119,22 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
     assert counts == [(row.task, row.queued) for row in client.task_stats("large")]
 
 
+def test_a_medium_queue_in_a_large_history_has_an_estimate(page, url, client, conn):
+    for queue, jobs in {"q": 160_000, "medium": 20_000, "small": 30}.items():
+        client.create_queue(queue)
+        conn.execute(
+            """insert into pgq_sql.done_job (id, queue_id, settings, priority, outcome, token,
+              attempt, payload, run_at, enqueued_at, done_at, keep_until)
+            select nextval('pgq_sql.job_id_seq'), q.id, q.version, 0, 'acked', 1, 1, '0', now(),
+              now(), now(), 'infinity'
+            from pgq_sql._find_queue(%s) q, generate_series(1, %s)""",
+            [queue, jobs],
+        )
+    for queue, count in {"medium": r"~[12]\d,000", "small": r"[^~]30\b"}.items():
+        page.goto(f"{url}/jobs?queue={queue}&state=dead")
+        expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(count))
+
+
 @pytest.mark.parametrize("other_queues", [0, 10])
 def test_the_backlog_chart_draws_its_figure(page, url, client, conn, other_queues):
     for number in range(other_queues):

@@ -65,7 +65,9 @@ SECTIONS: dict[str, LiteralString] = {
           'options', reloptions, 'primary', indisprimary, 'clustered', indisclustered,
           'usable', indisvalid and indisready and indislive, 'identity', indisreplident,
           'owner', pg_get_userbyid(relowner), 'comment', obj_description(c.oid, 'pg_class'))
-        from pg_index join pg_class c on c.oid = indexrelid where relnamespace = %(schema)s""",
+        from pg_index join pg_class c on c.oid = indexrelid
+        -- Sweeps build these indexes after an upgrade, and a downgrade keeps them.
+        where relnamespace = %(schema)s and c.relname !~ '^done_job_.*_irregular$'""",
     "triggers": """
         select relname || '.' || tgname, jsonb_build_object(
           'definition', pg_get_triggerdef(t.oid, true), 'enabled', tgenabled,

@@ -32,6 +32,8 @@ DYNAMIC_SQL = frozenset(
         "_revoke_reads",
         "_sweep_history",
         "_expiry_days",
+        "_index_history",
+        "_irregular_history",
         "_delete_history",
         "_drop_legacy_tables",
         "_apply_storage",
@@ -43,6 +45,7 @@ DYNAMIC_SQL = frozenset(
 # The planner must inline these, which a SET clause prevents. They are not SECURITY DEFINER and run
 # under the search_path of the function that calls them.
 INLINED = [
+    "_next_side_row_check",
     "_advice_observations",
     "_group_limits",
     "_has_group_limits",

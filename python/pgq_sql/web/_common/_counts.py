@@ -33,6 +33,14 @@ def figures(request: Request) -> Figures:
     return found
 
 
+def figures_with_history(request: Request) -> Figures:
+    """Return the request's figures that also cover done and cancelled jobs."""
+    if not hasattr(request.state, "figures_with_history"):
+        request.state.figures_with_history = Figures(client_of(request), history=True)
+    found: Figures = request.state.figures_with_history
+    return found
+
+
 def matching(request: Request, job_filter: str, bound: int = SEARCHED, **changes: object) -> Count:
     """Count the matches of a filter, in which `changes` replace the conditions of the same name."""
     source = "{schema}.count_matching(%(filter)s::jsonb || %(changes)s::jsonb, %(bound)s::int) n"
@@ -57,7 +65,7 @@ def stored(request: Request, states: tuple[str, ...], queue: str | None = None) 
 
 def by_state(request: Request, given: dict[str, str], job_filter: str) -> Tabs:
     """Return the counts of the tabs. A costly count is omitted."""
-    known, queue = Figures(client_of(request), history=True), given.get("queue")
+    known, queue = figures_with_history(request), given.get("queue")
     conditions = {key: value for key, value in given.items() if key != "state"}
     counts = _of_whole_queues(request, known, queue) if conditions.keys() <= {"queue"} else {}
     substates: Sequence[str] = SUBSTATES if has_release(request, "0004") else ()
