@@ -3196,12 +3196,13 @@ comment on function _is_small_json is 'Private: returns true only if a stored JS
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The empty path decompresses the value without writing it as text.
 create or replace function _json_bytes(value jsonb)
 returns integer
 language sql
 stable
 return case when pg_column_compression(value) is null then pg_column_size(value)
-  else octet_length(value::text) end;
+  else pg_column_size(value #> '{}') end;
 
 comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
 
@@ -11138,13 +11139,14 @@ $$;
 
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
--- _history_partitions: returns the partitions of done_job that hold rows, each with its index of
+-- _history_partitions: returns the leaf partitions of done_job, each with its index of
 -- irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.
 --
 -- Locks:  the partitions, in ACCESS SHARE mode.
 -- Raises: nothing.
 -- Notes:  A job is irregular if it was cancelled, or ended before its enqueue time because a clock
 --         was set back. An ack therefore adds no entry. _irregular_history repeats the predicate.
+--         The manual's upgrade steps use this function and its columns.
 create or replace function _history_partitions()
 returns table (part regclass, has_index boolean, index_definition text)
 language plpgsql
@@ -11168,7 +11170,7 @@ begin
 end
 $$;
 
-comment on function _history_partitions is 'Private: returns the partitions of done_job that hold rows, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
 
 -- _history_row: returns the row of done_job that records an ended job.
 --
@@ -11212,8 +11214,8 @@ comment on function _history_row is 'Private: returns the row of done_job that r
 -- Locks:  those partitions, in SHARE mode, until the transaction ends. A partition that cannot be
 --         locked within 20 ms is left for the next call.
 -- Raises: nothing.
--- Notes:  A build blocks the acks that write to the partition, so an upgrade does not create these
---         indexes. A large partition gets its index when _sweep_history has emptied it.
+-- Notes:  A build blocks the acks that write to the partition, so the upgrade of an installation
+--         with queues leaves it to sweeps. A large partition must first be emptied.
 create or replace function _index_history()
 returns void
 language plpgsql
@@ -11318,7 +11320,7 @@ stable
 as $$
   select coalesce(
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. The limit applies to the jobs that are discarded after a downgrade.
+    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -29858,6 +29860,7 @@ comment on function _filter_sources is 'Private: returns the tables that can hol
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  A partition without the index contributes all its jobs.
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
 language plpgsql
@@ -30636,9 +30639,12 @@ begin
       (3, 'infinity', 'infinity')
   ) r (n, earliest, latest)
   cross join lateral (
-    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
-      coalesce(j.lease_until > clock, false) as running
-    from _first_jobs(l.id, r.earliest, r.latest, bound) j
+    select _tracked_task(h.task) collate "C" as task, h.running
+    from (
+      select _task_of(j, has_letters) as task, coalesce(j.lease_until > clock, false) as running
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
+      offset 0  -- Otherwise each use in _tracked_task would fetch a dead letter's payload again.
+    ) h
   ) x
   group by l.id, r.n, x.task;
 
@@ -30893,9 +30899,10 @@ begin
     return query
     select a.queue, a.state, count(*)
     from all_jobs a
-    where count_jobs.state is null or a.state = count_jobs.state
-      -- retry_backoff is a null constant for done jobs, so the other states skip history.
-      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
+    where count_jobs.state is null or (a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history. The
+      -- custom plan then omits its partitions.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled')))
     group by a.queue, a.state
     order by a.queue, a.state;
   else

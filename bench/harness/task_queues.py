@@ -50,6 +50,8 @@ class TaskLibrary:
     """True if pgq_sql's task returns a value."""
     queue_settings: str = ""
     """Further arguments of pgq_sql's `create_queue`, each after a comma."""
+    document: str = ""
+    """A JSON object that replaces the short string in each call."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
@@ -137,6 +139,7 @@ class TaskQueue:
             "BENCH_ORDERS_URL": orders_url,
             "BENCH_STARTS": str(folder / "starts"),
             "BENCH_EXTRA_SLEEP": str(folder / "extra_sleep"),
+            "BENCH_DOCUMENT": library.document,
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
             "BENCH_RESULT": str(int(library.has_result)),

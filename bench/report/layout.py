@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from bench.report.results import Comparison
-from bench.scenarios import commands, cost, task_options
+from bench.scenarios import commands, cost, payloads, task_options
 
 
 @dataclass(frozen=True)
@@ -78,6 +78,7 @@ TABLES = {
     ],
     "server_cpu": [_cost(case, cost.SERVER, case) for case in cost.CASES],
     "wal": [_cost(case, cost.WAL, case) for case in cost.CASES],
+    "payloads": [Line(work, "payloads", work) for work in payloads.WORKS],
     "pgmq": [
         LIFE,
         Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),

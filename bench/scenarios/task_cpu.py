@@ -32,7 +32,7 @@ ENQUEUE = """select job_id, outcome from pgq_sql.enqueue(
     queue => %s::text, payload => %s::jsonb, headers => %s::jsonb)"""
 NO_DISK_WAIT = """select format('alter database %I set synchronous_commit = off',
     current_database()) \\gexec"""
-ADDRESS = "customer@example.com"
+ARGUMENT = "customer@example.com"
 ITEMS = ["keyboard", "mouse", "cable"]
 
 Contenders = dict[str, Callable[[int], object]]
@@ -44,7 +44,7 @@ def send_receipt(order_id: int, address: str, items: list[str], urgent: bool = F
 
 
 def _parameters(order_id: int) -> tuple[object, ...]:
-    payload = {"order_id": order_id, "address": ADDRESS, "items": ITEMS, "urgent": True}
+    payload = {"order_id": order_id, "address": ARGUMENT, "items": ITEMS, "urgent": True}
     return "bench", Jsonb(payload), Jsonb({"task": "send_receipt"})
 
 
@@ -60,11 +60,11 @@ def sync_contenders(database: Server) -> Iterator[Contenders]:
 
         def pooled(calls: int) -> None:
             for n in range(calls):
-                task.enqueue(n, ADDRESS, ITEMS, urgent=True)
+                task.enqueue(n, ARGUMENT, ITEMS, urgent=True)
 
         def joined(calls: int) -> None:
             for n in range(calls):
-                task.using(conn=conn).enqueue(n, ADDRESS, ITEMS, urgent=True)
+                task.using(conn=conn).enqueue(n, ARGUMENT, ITEMS, urgent=True)
 
         yield {"psycopg": plain, "enqueue": pooled, "enqueue with conn": joined}
 
@@ -81,7 +81,7 @@ def async_contenders(database: Server) -> Iterator[Contenders]:
 
     async def pooled(calls: int) -> None:
         for n in range(calls):
-            await task.async_enqueue(n, ADDRESS, ITEMS, urgent=True)
+            await task.async_enqueue(n, ARGUMENT, ITEMS, urgent=True)
 
     with asyncio.Runner() as loop:
         conn = loop.run(psycopg.AsyncConnection.connect(database.dsn, autocommit=True))

@@ -24,7 +24,7 @@ from bench.compare import TREE, schema_script
 from bench.harness import task_queues
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server, server_microseconds
-from bench.scenarios.task_cpu import ADDRESS, ITEMS, NO_DISK_WAIT, send_receipt
+from bench.scenarios.task_cpu import ARGUMENT, ITEMS, NO_DISK_WAIT, send_receipt
 from pgq_sql import Client
 from pgq_sql.tasks import Failure, Tasks
 
@@ -60,15 +60,15 @@ def _our_producers(stack: ExitStack, server: Server) -> tuple[Producer, Producer
     )(send_receipt)
     tasks.create_queues()
     return (
-        Producer(database, lambda conn: bare.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
-        Producer(database, lambda conn: with_options.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
+        Producer(database, lambda conn: bare.using(conn=conn).enqueue(7, ARGUMENT, ITEMS)),
+        Producer(database, lambda conn: with_options.using(conn=conn).enqueue(7, ARGUMENT, ITEMS)),
     )
 
 
 def _procrastinate(stack: ExitStack, server: Server) -> Producer:
     schema = distribution("procrastinate").locate_file("procrastinate/sql/schema.sql").read_text()
     database = stack.enter_context(server.database(APPLICATION + schema))
-    arguments = Jsonb({"order_id": 7, "address": ADDRESS, "items": ITEMS})
+    arguments = Jsonb({"order_id": 7, "address": ARGUMENT, "items": ITEMS})
     return Producer(database, lambda conn: conn.execute(DEFER, [arguments]).fetchone())
 
 

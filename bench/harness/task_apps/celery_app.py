@@ -28,14 +28,14 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    task.delay(number, job.ADDRESS)
+    task.delay(number, job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:
     """Enqueue a backlog."""
     with app.producer_or_acquire() as producer:
         for number in range(jobs):
-            task.apply_async((number, job.ADDRESS), producer=producer)
+            task.apply_async((number, job.ARGUMENT), producer=producer)
 
 
 def unfinished() -> int:

@@ -44,7 +44,7 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    task.enqueue(number, job.ADDRESS)
+    task.enqueue(number, job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:

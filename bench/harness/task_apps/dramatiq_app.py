@@ -19,7 +19,7 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    actor.send(number, job.ADDRESS)
+    actor.send(number, job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:

@@ -1,11 +1,13 @@
 """The handler and the settings that all applications share."""
 
 import asyncio
+import json
 import os
 import time
 from datetime import timedelta
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 import psycopg
 
@@ -20,7 +22,8 @@ SLEEP = float(os.environ["BENCH_SLEEP"])
 STARTS = open_times(Path(os.environ["BENCH_STARTS"]))
 EXTRA_SLEEP = open_times(Path(os.environ["BENCH_EXTRA_SLEEP"]))
 """The seconds that each job takes beyond a SLEEP that is not zero."""
-ADDRESS = "customer@example.com"
+DOCUMENT = os.environ.get("BENCH_DOCUMENT")
+ARGUMENT: Any = json.loads(DOCUMENT) if DOCUMENT else "customer@example.com"
 """The second argument of every call."""
 PROCESSES = int(os.environ["BENCH_PROCESSES"])
 HAS_OPTIONS = bool(int(os.environ["BENCH_OPTIONS"]))
@@ -37,7 +40,7 @@ SLOTS = 16
 
 def handle(number: int, address: str) -> None:
     """Record the start of the job, and do the scenario's work, if any."""
-    assert address == ADDRESS
+    assert address == ARGUMENT
     STARTS[number] = time.monotonic()
     if ORDERS_URL:
         orders.process(ORDERS_URL, number, address)
@@ -47,7 +50,7 @@ def handle(number: int, address: str) -> None:
 
 async def async_handle(number: int, address: str) -> None:
     """Record the start of the job, and sleep."""
-    assert address == ADDRESS
+    assert address == ARGUMENT
     STARTS[number] = time.monotonic()
     if SLEEP:
         await asyncio.sleep(SLEEP + EXTRA_SLEEP[number])

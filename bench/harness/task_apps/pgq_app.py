@@ -5,6 +5,7 @@ The worker has default settings, except for the concurrency of sleeping handlers
 
 from collections.abc import Callable
 from datetime import timedelta
+from typing import Any, cast
 
 from bench.harness.task_apps import job
 from pgq_sql import Client
@@ -32,9 +33,16 @@ def handle_in_transaction(number: int, address: str) -> None:
         job.handle(number, address)
 
 
-handler: Callable[[int, str], object] = handle_with_result if job.HAS_RESULT else job.handle
+def handle_document(number: int, document: dict[str, Any]) -> None:
+    """Run the handler, with the usual annotation of a JSON object."""
+    job.handle(number, cast("str", document))
+
+
+handler: Callable[[int, Any], object] = handle_with_result if job.HAS_RESULT else job.handle
 if job.HAS_TRANSACTION:
     handler = handle_in_transaction
+if job.DOCUMENT:
+    handler = handle_document
 if job.HAS_OPTIONS:
     task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(handler)
 else:
@@ -48,13 +56,13 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    single.enqueue(number, job.ADDRESS)
+    single.enqueue(number, job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:
     """Enqueue a backlog."""
     for first in range(0, jobs, 1000):
-        task.enqueue_many(task.prepare(n, job.ADDRESS) for n in range(jobs)[first : first + 1000])
+        task.enqueue_many(task.prepare(n, job.ARGUMENT) for n in range(jobs)[first : first + 1000])
 
 
 def unfinished() -> int:

@@ -37,12 +37,12 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    _deferrer().defer(number=number, address=job.ADDRESS)
+    _deferrer().defer(number=number, address=job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:
     """Enqueue a backlog."""
-    _deferrer().batch_defer(*({"number": n, "address": job.ADDRESS} for n in range(jobs)))
+    _deferrer().batch_defer(*({"number": n, "address": job.ARGUMENT} for n in range(jobs)))
 
 
 def unfinished() -> int:

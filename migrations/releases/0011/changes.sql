@@ -375,7 +375,7 @@ begin
 end
 $$;
 
-comment on function _history_partitions is 'Private: returns the partitions of done_job that hold rows, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
 
 create or replace function _index_history()
 returns void
@@ -496,6 +496,13 @@ immutable
 return (octet_length(worker) between 1 and 200) is true;
 
 comment on function _is_worker_label is 'Private: returns whether a claim accepts this value as `worker`.';
+
+create or replace function _json_bytes(value jsonb)
+returns integer
+language sql
+stable
+return case when pg_column_compression(value) is null then pg_column_size(value)
+  else pg_column_size(value #> '{}') end;
 
 create or replace function _lost_race(target queue)
 returns text
@@ -724,7 +731,7 @@ stable
 as $$
   select coalesce(
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. The limit applies to the jobs that are discarded after a downgrade.
+    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -1173,6 +1180,74 @@ as $$
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
+create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
+returns table (
+  task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids constant bigint[] := _queue_ids(queue);
+  has_letters constant boolean := exists (
+    select from queue q where q.dead_letter_queue_id = queue_id);
+begin
+  -- 1. Queued and running jobs, from the same ranges of each lane as in queue_stats: due, future,
+  -- and parked or suspended. Each range has its own bound.
+  return query
+  select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
+    0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
+  from _queue_lanes(queue_id, clock) l
+  cross join lateral (
+    values
+      (1, l.tail, clock),
+      (2, clock + interval '1 microsecond', '294276-01-01Z'),
+      (3, 'infinity', 'infinity')
+  ) r (n, earliest, latest)
+  cross join lateral (
+    select _tracked_task(h.task) collate "C" as task, h.running
+    from (
+      select _task_of(j, has_letters) as task, coalesce(j.lease_until > clock, false) as running
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
+      offset 0  -- Otherwise each use in _tracked_task would fetch a dead letter's payload again.
+    ) h
+  ) x
+  group by l.id, r.n, x.task;
+
+  -- 2. Retrying jobs, as count_substates finds them. They also count as queued. This scan reaches
+  -- its bound only if stage 1 did, so its rows need not report that.
+  return query
+  select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
+  from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task
+    from job j where j.id = s.job_id offset 0
+  ) x
+  where s.substate = 'retrying'
+  group by x.task;
+
+  -- 3. The latest dead jobs, including those of dropped queues that had the same name.
+  return query
+  select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
+  from (
+    select d.task
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select _tracked_task(r.headers -> 'task') collate "C" as task
+      from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x
+  group by x.task;
+end
+$$;
+
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -1594,9 +1669,10 @@ begin
     return query
     select a.queue, a.state, count(*)
     from all_jobs a
-    where count_jobs.state is null or a.state = count_jobs.state
-      -- retry_backoff is a null constant for done jobs, so the other states skip history.
-      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
+    where count_jobs.state is null or (a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history. The
+      -- custom plan then omits its partitions.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled')))
     group by a.queue, a.state
     order by a.queue, a.state;
   else

@@ -139,6 +139,9 @@ def sent_as_null(function: str) -> frozenset[str]:
 
 
 def _placeholder(name: str, kind: str) -> str:
+    if name == "payloads":
+        # A cast to jsonb[] keeps the parser's memory for all elements, about ten times their size.
+        return "array(select pg_catalog.unnest(%(payloads)s::text[])::jsonb)"
     return _KEEP_DEAD if name == "keep_dead" else f"%({name})s::{kind}"
 
 

@@ -1,1 +1,1 @@
-"""Converts typed values to and from JSON for tasks and steps. Its modules require pydantic."""
+"""Converts typed values to and from JSON for tasks and steps. `_plain` needs no pydantic."""

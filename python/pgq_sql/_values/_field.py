@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -31,6 +32,8 @@ from ._plain import EXACT_FLOAT, NotPlain, copier
 CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
 
 _UNSET_KEY = to_json(_unset.KEY)
+_LONG_NUMBER = re.compile(rb"[\[:,]-?(?:[\d.]{15}|[\d.]+e|Infinity|NaN)")
+"""Matches each number of compact JSON for which `_may_be_rounded` is true, and some other text."""
 _CHANGED = "conversion to JSON and back changes the value"
 _CHANGED_BY_CLIENT = "the client's dumps or loads changes the value"
 _ALIAS_HINT = "If a field has only a serialization_alias or a validation_alias, use alias= instead."
@@ -62,7 +65,7 @@ class Field:
                 return self._copy_plain(value)
             except NotPlain:
                 pass
-        return self.encode_valid(value, self.validate(value))
+        return self._convert(value, self.validate(value))
 
     def validate(self, value: object) -> object:
         """Return the value as its annotation reads it, such as 1.0 for the `float` 1."""
@@ -73,6 +76,12 @@ class Field:
 
     def encode_valid(self, value: object, valid: object) -> object:
         """Like `encode`, for a value for which `validate` has returned `valid`."""
+        if self._copy_plain:
+            with suppress(NotPlain):
+                return self._copy_plain(value)
+        return self._convert(value, valid)
+
+    def _convert(self, value: object, valid: object) -> object:
         if valid is not value and _loses_digits(value, valid):
             raise InvalidArgument(f"{self.label}: a float cannot hold all digits of the integer")
         first: Exception | None = None
@@ -152,7 +161,7 @@ class Field:
             raise self._rejection(error) from None
         if _UNSET_KEY in text:
             _unset.restore(decoded, value)
-        if _has_rounded_decimal(value, decoded):
+        if _LONG_NUMBER.search(text) and _has_rounded_decimal(value, decoded):
             raise InvalidArgument(f"{self.label}: send a Decimal of over 15 digits as a string")
         return decoded
 

@@ -117,7 +117,7 @@ class Codec:
             try:
                 return _encode_changed(field, value, error, clients, self._location)
             except InvalidArgument as final:  # also the warning, if a filter raises it
-                return Unstorable(str(final))
+                return Unstorable(f"{final}. {final.hint}" if final.hint else str(final))
         return encoded
 
     def decode(self, payload: object) -> dict[str, Any]:

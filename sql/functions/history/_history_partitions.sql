@@ -1,10 +1,11 @@
--- _history_partitions: returns the partitions of done_job that hold rows, each with its index of
+-- _history_partitions: returns the leaf partitions of done_job, each with its index of
 -- irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.
 --
 -- Locks:  the partitions, in ACCESS SHARE mode.
 -- Raises: nothing.
 -- Notes:  A job is irregular if it was cancelled, or ended before its enqueue time because a clock
 --         was set back. An ack therefore adds no entry. _irregular_history repeats the predicate.
+--         The manual's upgrade steps use this function and its columns.
 create or replace function _history_partitions()
 returns table (part regclass, has_index boolean, index_definition text)
 language plpgsql

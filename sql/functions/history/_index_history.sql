@@ -3,8 +3,8 @@
 -- Locks:  those partitions, in SHARE mode, until the transaction ends. A partition that cannot be
 --         locked within 20 ms is left for the next call.
 -- Raises: nothing.
--- Notes:  A build blocks the acks that write to the partition, so an upgrade does not create these
---         indexes. A large partition gets its index when _sweep_history has emptied it.
+-- Notes:  A build blocks the acks that write to the partition, so the upgrade of an installation
+--         with queues leaves it to sweeps. A large partition must first be emptied.
 create or replace function _index_history()
 returns void
 language plpgsql

@@ -16,7 +16,7 @@ stable
 as $$
   select coalesce(
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. The limit applies to the jobs that are discarded after a downgrade.
+    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),

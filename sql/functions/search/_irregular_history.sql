@@ -3,6 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  A partition without the index contributes all its jobs.
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
 language plpgsql

@@ -35,9 +35,12 @@ begin
       (3, 'infinity', 'infinity')
   ) r (n, earliest, latest)
   cross join lateral (
-    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
-      coalesce(j.lease_until > clock, false) as running
-    from _first_jobs(l.id, r.earliest, r.latest, bound) j
+    select _tracked_task(h.task) collate "C" as task, h.running
+    from (
+      select _task_of(j, has_letters) as task, coalesce(j.lease_until > clock, false) as running
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
+      offset 0  -- Otherwise each use in _tracked_task would fetch a dead letter's payload again.
+    ) h
   ) x
   group by l.id, r.n, x.task;
 

@@ -17,9 +17,10 @@ begin
     return query
     select a.queue, a.state, count(*)
     from all_jobs a
-    where count_jobs.state is null or a.state = count_jobs.state
-      -- retry_backoff is a null constant for done jobs, so the other states skip history.
-      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled'))
+    where count_jobs.state is null or (a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history. The
+      -- custom plan then omits its partitions.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled')))
     group by a.queue, a.state
     order by a.queue, a.state;
   else

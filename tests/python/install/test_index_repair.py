@@ -15,14 +15,15 @@ DEFINITIONS = r"""
     select regexp_replace(pg_get_indexdef(indexrelid), 'INDEX \w+ ON', '') || indisprimary
     from pg_index i join pg_class c on c.oid = i.indexrelid
     where c.relnamespace = 'pgq_sql'::regnamespace and indisvalid order by 1"""
-# Nothing reads the history of release 0001 through the indexes of its empty parent.
+# Nothing reads the history of release 0001 through the indexes of its empty parent. Sweeps build
+# the indexes of irregular jobs.
 DROP_ALL = """
     select coalesce('alter table ' || i.indrelid::regclass || ' drop constraint ' || k.conname,
         'drop index ' || c.relname)
     from pg_index i join pg_class c on c.oid = i.indexrelid
     left join pg_constraint k on k.conindid = c.oid and k.contype = 'p'
     where c.relnamespace = 'pgq_sql'::regnamespace and not c.relispartition
-      and c.relname !~ '^alembic|^done_job_legacy.*idx$'"""
+      and c.relname !~ '^alembic|^done_job_legacy.*idx$|_irregular$'"""
 
 
 @pytest.fixture

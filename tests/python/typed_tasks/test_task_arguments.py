@@ -449,6 +449,21 @@ def test_a_one_way_alias_gets_a_remedy_that_works(kind, default):
     assert prepare("alias").payload == {"value": [{"userId": 7}]}
 
 
+@pytest.mark.parametrize("kind", ["serialization_alias", "validation_alias"])
+def test_a_result_with_a_one_way_alias_gets_the_same_remedy(client, caplog, kind):
+    class User(BaseModel):
+        user_id: int = Field(**{kind: "userId"})
+
+    def give():
+        return User(user_id=7, userId=7)
+
+    give.__annotations__["return"] = User
+    tasks = Tasks(client)
+    tasks.task(queue="q")(give).enqueue()
+    tasks.worker().run(until_idle=True)
+    assert any("result dropped" in line and "use alias=" in line for line in caplog.messages)
+
+
 def test_a_value_of_an_unknown_type_is_named_with_its_path():
     with pytest.raises(InvalidArgument, match=r"value\.a\[1\]\.b: object cannot be converted"):
         echo(Tasks(Client()), dict).prepare({"a": [1, {"b": object()}]})

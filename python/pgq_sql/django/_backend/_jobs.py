@@ -19,6 +19,7 @@ from django.conf import settings
 from django.utils import timezone
 
 from ..._db._json import dumps
+from ..._values._plain import NotPlain, copy_json
 from ...errors import InvalidArgument
 from .._admins import BACKEND_HEADER as BACKEND
 from ._api import base, normalize_json
@@ -54,6 +55,9 @@ class Codec:
 
 def as_json(value: object) -> Any:
     """Return a value as Django's backends return it from JSON. Raises if jsonb cannot store it."""
+    with suppress(NotPlain):
+        # The positional arguments of a call are a tuple.
+        return copy_json(list(value) if type(value) is tuple else value)
     converted = json.loads(json.dumps(normalize_json(value)))
     dumps(converted)
     return converted

@@ -27,6 +27,9 @@ from ._session import OpenSession, Session
 # A new session may accept a refused call, and a standby may be promoted.
 UNAVAILABLE = (*UNREACHABLE, *REFUSALS)
 
+MAX_RESULT_TEXT = 2_000_000
+"""The most characters of results in one call. The worker and the server copy them repeatedly."""
+
 
 class Exchange:
     """Makes the calls of a worker or a drain, in as few round trips as possible, without retries.
@@ -66,8 +69,10 @@ class Exchange:
             )
             after = self._features.available
             if isinstance(error, UnknownOption) and self._fallbacks.has_lost_option(before, after):
-                # The schema was downgraded, and has rolled the call back.
-                return self.send(settlements, requests, lock_timeout, open_session)
+                # The schema was downgraded, and has rolled the last call back.
+                repeated = self.send(unsettled, requests, lock_timeout, open_session)
+                repeated.responses.update(reply.responses)
+                return repeated
         return reply
 
     def _send(
@@ -86,9 +91,15 @@ class Exchange:
             return
         claims = [poll for poll in reply.polls if poll.request.n]
         checks = [poll for poll in reply.polls if not poll.request.n]
+        *earlier_parts, last_part = _parts_by_size(pending)
+        for part in earlier_parts:
+            # Between the parts, the renewals of the unsent ones may need the connection.
+            with open_session() as session:
+                self._settle_and_claim(session, part, [], lock_timeout, reply)
+            reply.sent_at = time.monotonic()  # the new leases begin after this
         with open_session() as session:
-            _drop_unstorable_results(session, pending)
-            self._settle_and_claim(session, pending, claims, lock_timeout, reply)
+            # The claims come last, so that an unsent result keeps its slot.
+            self._settle_and_claim(session, last_part, claims, lock_timeout, reply)
             # Only the session that claimed knows whether the claim stopped early.
             self._ask_missing_due_times(session, claims)
             self._check_queues(session, checks)
@@ -103,6 +114,7 @@ class Exchange:
     ) -> None:
         if not settlements and not claims:
             return
+        _drop_unstorable_results(session, settlements)
         arguments = session, self._claimer, settlements, claims, lock_timeout, reply
         if Feature.COMBINED_CALL in self._features:
             combined_call(*arguments, self._features)
@@ -187,6 +199,20 @@ def _answer_locally(settlements: Sequence[Settlement], reply: Reply) -> list[Set
         else:
             reply.responses[one] = one.job._claim.outcome or "lost"
     return pending
+
+
+def _parts_by_size(settlements: Sequence[Settlement]) -> list[list[Settlement]]:
+    """Divide settlements among calls. A result above the limit is the only result of its call."""
+    parts: list[list[Settlement]] = [[]]
+    size = 0
+    for one in settlements:
+        if one.result is not None:
+            if size and size + len(one.result) > MAX_RESULT_TEXT:
+                parts.append([])
+                size = 0
+            size += len(one.result)
+        parts[-1].append(one)
+    return parts
 
 
 def _poll_queues(session: Session, function: str, polls: Sequence[Poll]) -> None:

@@ -12,6 +12,7 @@ from ..._db import _json
 from ..._db._payload_with_defaults import PayloadWithDefaults
 from ...errors import InvalidArgument, InvalidJson
 
+_SCALARS = (str, int, float, bool, NoneType)
 _HINT = "Return a JSON value, or pass type= to store any type that pydantic can convert."
 
 
@@ -67,12 +68,15 @@ _cached_field = lru_cache(maxsize=256)(_field)
 
 def _require_exact_types(value: object, path: str) -> None:
     """Reject a subclass of a JSON type, such as an enum, which would arrive as its base class."""
+    # The loops skip valid scalars, because formatting their paths would take most of the time.
     if type(value) is list:
         for index, item in enumerate(value):
-            _require_exact_types(item, f"{path}[{index}]")
+            if type(item) not in _SCALARS:
+                _require_exact_types(item, f"{path}[{index}]")
     elif type(value) is dict or type(value) is PayloadWithDefaults:
         for key, item in value.items():
-            _require_exact_types(key, f"{path}: a key")
-            _require_exact_types(item, f"{path}.{key}")
-    elif type(value) not in (str, int, float, bool, NoneType):
+            if type(key) not in _SCALARS or type(item) not in _SCALARS:
+                _require_exact_types(key, f"{path}: a key")
+                _require_exact_types(item, f"{path}.{key}")
+    elif type(value) not in _SCALARS:
         raise InvalidJson(f"{path}: {type(value).__name__} is not JSON")
