@@ -167,7 +167,7 @@ def build(root: Path) -> dict[str, str]:
     folder = f"{RELEASES}/{release}"
     tables = _join(source.text for source in found if source.section in TABLES)
     defined = _join(_described(each) for each in found if each.section in ROUTINES)
-    routines = _join([defined, *_retired(root, tables + defined), FINISH])
+    routines = _join([defined, *retired_functions(root, tables + defined), FINISH])
     files: dict[str, str] = {}
     if release == FIRST:
         made = [made for source in found for made in source.created]
@@ -231,7 +231,7 @@ def _previous(root: Path) -> Definitions:
     return _earlier(root)[-1]
 
 
-def _retired(root: Path, text: str) -> Iterator[str]:
+def retired_functions(root: Path, text: str) -> Iterator[str]:
     """Yield the statements that create the previous release's functions which `text` lacks."""
     if retired := _definitions.retired(current(root), _previous(root), _definitions.parse(text)):
         yield "-- Retired functions, which only calls of the previous release use."

@@ -94,8 +94,9 @@ class Counts:
 
 
 def count(root: Path) -> Counts:
-    """Count the objects that the sources create."""
+    """Count the objects that the sources create, with the retired functions."""
     text = "\n".join(source.text for source in build_sql.sources(root))
+    text = "\n".join([text, *build_sql.retired_functions(root, text)])
     functions = _objects.functions(_definitions.parse(text))
     return Counts(
         functions=len(functions),
