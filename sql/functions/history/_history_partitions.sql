@@ -21,10 +21,14 @@ begin
         and i.indrelid = p.relid and i.indisvalid
       offset 0),
     format(
-      '%I on %I.%s (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
-      n.index_name, current_schema(), p.relid)
+      '%I on %I.%I (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+      n.index_name, current_schema(), n.table_name)
   from pg_partition_tree('done_job') p
-  cross join lateral (select p.relid::text || '_irregular') n (index_name)
+  cross join lateral (
+    select c.relname::text, c.relname::text || '_irregular' from pg_class c
+    where c.oid = p.relid
+    offset 0
+  ) n (table_name, index_name)
   where p.isleaf;
 end
 $$;
