@@ -10,6 +10,7 @@ import pytest
 
 from harness.load.retrying import Retrying
 from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 from support.worker.proxied_worker import (
     SETTLE,
     WAIT_TIMEOUT,
@@ -23,6 +24,9 @@ from support.worker.proxied_worker import (
 from support.worker.workers import NEVER, SECOND, listening, messages
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
+RUNNING_CLAIMS = """select count(*) from pg_stat_activity
+    where datname = current_database() and pid <> pg_backend_pid()
+      and state = 'active' and query ~ 'settle_and_claim'"""
 
 cuts = pytest.mark.parametrize("reset", [True, False], ids=["RST", "FIN"])
 
@@ -39,6 +43,8 @@ class TestCut:
                 wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                 before = listening(conn)
                 assert proxy.cut(reset=reset) >= 2
+                # A claim that the server is still running would lease the job to a cut session.
+                wait_until(lambda: not scalar(conn, RUNNING_CLAIMS), WAIT_TIMEOUT)
                 wait_until(lambda: listening(conn) not in ([], before), WAIT_TIMEOUT)  # noqa: B023
                 client.enqueue("q")
                 work.wait(count)
