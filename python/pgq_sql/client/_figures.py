@@ -31,8 +31,11 @@ BOUND = 250
 UNSAMPLED_BOUND = 1000
 """The bound of all counts if `estimate_jobs` is unavailable, because any queue may be large."""
 
-_SCATTERED = 2000
-"""The most jobs that are counted in one queue's part of a large history. Each has its own page."""
+_MAX_COUNTED_HISTORY = 2000
+"""The estimate above which a queue's part of a large history is not counted.
+
+Its jobs lie between those of other queues, so a count would read about one page for each.
+"""
 
 _RECOUNTED = 20
 """The number of smaller queues that get a query of their own beside a large one."""
@@ -112,7 +115,7 @@ class Figures:
         if not self.has_sample or (queue, history) in self._large:
             return True
         if history and (None, True) in self._large:
-            return self.estimate(HISTORY, queue=queue).value > _SCATTERED
+            return self.estimate(HISTORY, queue=queue).value > _MAX_COUNTED_HISTORY
         return False
 
     def bound(self, queue: str | None) -> int:

@@ -132,7 +132,7 @@ class PollPolicy:
     advised_pause: float | None = None
     """The pause while `wait_advice` tells the worker to poll instead of listening."""
     has_lost: bool = False
-    """True if another worker has taken the last job, and has not handed the queue over since."""
+    """True if another transaction has taken or locked the last job, with no handover since."""
     owes_handover: bool = False
     """True if this worker has won the race for a job, so that other workers may be deferring."""
 
