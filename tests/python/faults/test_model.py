@@ -8,7 +8,7 @@ from harness.oracles.spin import MODELS, cases, faults, missing, search
 from support.guards import assert_lists
 from support.postgres.servers import ROOT
 
-PAGE = (ROOT / "docs/explanation/model.md").read_text()
+PAGE = (ROOT / "docs/internals/models.md").read_text()
 QUICK = {"lease-true", "lease-TOKEN_NOT_CHECKED"}
 
 
@@ -34,7 +34,7 @@ def test_the_page_explains_each_fault():
     named = re.findall(r"^\| `([A-Z_]+)`", PAGE, re.MULTILINE)
 
     assert_lists(
-        "the table of faults in docs/explanation/model.md",
+        "the table of faults in docs/internals/models.md",
         named,
         sorted(fault for model in MODELS for fault in faults(model)),
     )
