@@ -8,6 +8,7 @@ import re
 import select
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import psycopg
@@ -26,6 +27,8 @@ Pool: TypeAlias = "ConnectionPool[Any]"
 AsyncPool: TypeAlias = "AsyncConnectionPool[Any]"
 Login: TypeAlias = Callable[[], dict[str, Any]]
 """Returns the current user and password, which may be a short-lived token."""
+Target: TypeAlias = Any
+"""A client's first argument. Its public type omits the private `LateDsn` and `LoginTarget`."""
 
 CONNECT_TIMEOUT = {"connect_timeout": 10}
 
@@ -68,28 +71,18 @@ class LateDsn:
             self._kept = dsn
 
 
-class _DsnWithLogin(str):
-    """The function is part of the string, so that it reaches every client that is made from it."""
+@dataclass(frozen=True, repr=False)  # the string may contain a password
+class LoginTarget:
+    """A connection string, and the function that supplies the login of each new connection."""
 
-    __slots__ = ("login",)
+    dsn: str
     login: Login
+    """Must be picklable, because a worker sends it to its child processes."""
 
 
-def with_login(dsn: str, login: Login | None) -> str:
-    """Return an equal string whose clients call `login` for each new connection.
-
-    `login` must be picklable, because a worker sends the string to its child processes.
-    """
-    if login is None:
-        return dsn
-    changing = _DsnWithLogin(dsn)
-    changing.login = login
-    return changing
-
-
-def login_of(dsn: str | None) -> Login | None:
-    """Return the function that `with_login` has added to a connection string."""
-    return dsn.login if isinstance(dsn, _DsnWithLogin) else None
+def with_login(dsn: str, login: Login | None) -> Target:
+    """Return the argument for a client that connects to `dsn`, with `login` if there is one."""
+    return dsn if login is None else LoginTarget(dsn, login)
 
 
 def with_defaults(conninfo: str | None, label: str | None = None) -> str:

@@ -12,6 +12,7 @@ from typing import Annotated, Any, get_args
 import typer
 from psycopg.errors import QueryCanceled
 
+from .._db._conninfo import Login, Target, with_login
 from .._db._dsn_errors import has_password
 from .._schema._install import SCHEMA
 from ..client import Client
@@ -85,6 +86,13 @@ class Invocation:
     dsn: str
     schema: str
     as_json: bool
+    login: Login | None = None
+    """A host's function that replaces the user and the password of `dsn`."""
+
+    @property
+    def target(self) -> Target:
+        """The argument for a new client. Unlike `dsn`, it follows a login that changes."""
+        return with_login(self.dsn, self.login)
 
     @cached_property
     def client(self) -> Client:
@@ -97,7 +105,7 @@ class Invocation:
 
     def connect(self) -> AbstractContextManager[Client]:
         """Open a separate client for the duration of a block."""
-        return open_client(self.dsn, self.schema, self.capability)
+        return open_client(self.dsn, self.login, self.schema, self.capability)
 
     def is_given(self, name: str) -> bool:
         """Return whether an option is on the command line, not from a default or a variable."""
@@ -173,11 +181,11 @@ def command(
                     )
                     # A command without --schema does not work on an existing installation.
                     uses_settings = overrides.get("schema", True)
-                    invocation.dsn, invocation.schema = (
-                        host.database() if uses_settings else ("", SCHEMA)
+                    invocation.dsn, invocation.schema, invocation.login = (
+                        host.database() if uses_settings else ("", SCHEMA, None)
                     )
                 hint = "".join(group.timeout_hint for group, _ in groups.values())
-                with suggesting_queue(invocation.dsn, invocation.schema), _timeout_hint(hint):
+                with suggesting_queue(invocation.target, invocation.schema), _timeout_hint(hint):
                     result = function(invocation, **values)
             if result is not None:
                 result.print(common["as_json"])

@@ -8,7 +8,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from .._db._conninfo import with_defaults
+from .._db._conninfo import Login, Target, with_defaults, with_login
 from .._db._dsn_errors import MALFORMED
 from .._schema import _install
 from ..client import Client
@@ -54,12 +54,13 @@ def check_dsn(dsn: str, hint: str = "") -> None:
 
 
 @contextmanager
-def open_client(dsn: str, schema: str, capability: str) -> Iterator[Client]:
+def open_client(dsn: str, login: Login | None, schema: str, capability: str) -> Iterator[Client]:
     """Open a client and check that the schema is installed and compatible."""
     check_dsn(dsn)
+    target = with_login(dsn, login)
     with (
-        grant_hint(dsn, schema, capability),
-        Client(dsn, schema=schema, dumps=dumps, loads=loads) as client,
+        grant_hint(target, schema, capability),
+        Client(target, schema=schema, dumps=dumps, loads=loads) as client,
     ):
         try:
             client.check()
@@ -81,7 +82,7 @@ def warn_of_missing_shards(client: Client) -> None:
 
 
 @contextmanager
-def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
+def grant_hint(target: Target, schema: str, capability: str) -> Iterator[None]:
     """Add the required `grant_access` call to a `NotAllowed` error."""
     try:
         yield
@@ -89,7 +90,7 @@ def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
         if capability == OWNER:
             error.hint = "Connect as the schema's owner."
             raise
-        with Client(dsn) as client, database_of(client).borrow() as conn:
+        with Client(target) as client, database_of(client).borrow() as conn:
             ((role,),) = conn.execute("select current_user::text").fetchall()
             call = sql.SQL("select {}.grant_access({}, {})").format(
                 sql.Identifier(schema),

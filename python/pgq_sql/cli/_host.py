@@ -7,6 +7,8 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 
+from .._db._conninfo import Login
+
 ALIAS = "pgq-sql"
 """The second name of the command, for environments in which `pgq` belongs to another package."""
 
@@ -17,8 +19,8 @@ class Host:
 
     name: str
     """The words that replace `pgq` on the command line."""
-    database: Callable[[], tuple[str, str]]
-    """Returns the values that replace `--dsn` and `--schema`."""
+    database: Callable[[], tuple[str, str, Login]]
+    """Returns the values that replace `--dsn` and `--schema`, and the source of the login."""
     handlers: str
     """The default argument of `worker`."""
     modules: Sequence[str]

@@ -6,6 +6,7 @@ from threading import Thread
 
 import psycopg
 
+from .._db._conninfo import Target
 from .._text._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import database_of
@@ -22,12 +23,12 @@ def queue_names(client: Client) -> list[str]:
     )
 
 
-def _available_names(dsn: str, schema: str, timeout: float) -> list[str]:
+def _available_names(target: Target, schema: str, timeout: float) -> list[str]:
     """Return the names, or none if the database is slow, unreachable or does not show them."""
     names: list[str] = []
 
     def read() -> None:
-        with suppress(PgqError, psycopg.Error, ValueError), Client(dsn, schema=schema) as client:
+        with suppress(PgqError, psycopg.Error, ValueError), Client(target, schema=schema) as client:
             names.extend(queue_names(client))
 
     # A thread bounds the host lookup, the connection and the query together.
@@ -44,12 +45,12 @@ def completions(dsn: str, schema: str, prefix: str) -> list[str]:
 
 
 @contextmanager
-def suggesting_queue(dsn: str, schema: str) -> Iterator[None]:
+def suggesting_queue(target: Target, schema: str) -> Iterator[None]:
     """Add a note with the most similar existing name to a `QueueNotFound` error."""
     try:
         yield
     except QueueNotFound as error:
-        names = _available_names(dsn, schema, SUGGESTION_TIMEOUT)
+        names = _available_names(target, schema, SUGGESTION_TIMEOUT)
         if suggestion := suggest_queue(error._queue, names):
             error._suggestion = suggestion
             error.add_note(suggestion)

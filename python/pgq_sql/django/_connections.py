@@ -11,6 +11,7 @@ from django.conf import settings
 from django.db import connections
 from django.utils.connection import ConnectionProxy
 
+from .._db._conninfo import with_login
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
 from . import _settings
@@ -65,8 +66,8 @@ class _FromSettings:
         key = alias, schema, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
         known, resolved = self._cached
         if key != known:
-            dsn = _settings.with_current_login(_settings.unchecked_conninfo())
-            plain: Any = self._kind(dsn, schema=schema)
+            target = with_login(_settings.unchecked_conninfo(), _settings.backend_login())
+            plain: Any = self._kind(target, schema=schema)
             # An idle connection would keep the test runner from dropping the test database.
             database = database_of(plain).without_idle_connections(_settings.require_access)
             proxy = partial(ConnectionProxy, connections, alias)

@@ -18,7 +18,7 @@ from django.utils.module_loading import import_string
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import Conninfo
 
-from .._db._conninfo import LOGIN, with_login
+from .._db._conninfo import LOGIN, Login
 
 DASHBOARD_DEFAULTS = {
     "READ_ONLY": False,
@@ -99,9 +99,9 @@ def unchecked_conninfo() -> str:
     return make_conninfo(**{key: one for key, one in parameters.items() if key in keywords})
 
 
-def with_current_login(dsn: str) -> str:
-    """Make the clients of a connection string ask the backend for each connection's login."""
-    return with_login(dsn, partial(_login, alias()))
+def backend_login() -> Login:
+    """Return a picklable function that asks the database backend for the current login."""
+    return partial(_login, alias())
 
 
 def _login(name: str) -> dict[str, Any]:

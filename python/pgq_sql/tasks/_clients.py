@@ -71,7 +71,10 @@ class Clients:
         if not isinstance(dsn, str) or (dsn, schema) in servers:
             return self
         if (dsn, schema) not in self._on_shards:
-            copies = [self._own(c, with_database(c, database_of(c).at(dsn, schema))) for c in given]
+            target = database_of(worker).resolved_target
+            copies = [
+                self._own(c, with_database(c, database_of(c).at(target, schema))) for c in given
+            ]
             self._on_shards.setdefault((dsn, schema), Clients(*copies))
         return self._on_shards[dsn, schema]
 

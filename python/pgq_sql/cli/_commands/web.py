@@ -39,4 +39,4 @@ def web(
     configure_logging("warning")
     logging.getLogger("pgq_sql.web.actions").setLevel(logging.INFO)
     with listen(host, port) as listener:
-        serve(listener, ctx.dsn, ctx.as_json, **options)
+        serve(listener, ctx.target, ctx.as_json, **options)

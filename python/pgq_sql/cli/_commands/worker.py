@@ -247,7 +247,7 @@ def outbox(
     check_dsn(ctx.dsn)
     check_dsn(target_dsn, "Check --target-dsn.")
     with (
-        Client(ctx.dsn, schema=ctx.schema) as source,
+        Client(ctx.target, schema=ctx.schema) as source,
         Client(target_dsn, schema=target_schema) as target,
     ):
         try:
@@ -309,7 +309,7 @@ def _create_worker(
     kind = AsyncClient if any(map(is_async, handlers.values())) else Client
     if reference is None:
         check_dsn(ctx.dsn)
-        client = kind(ctx.dsn, schema=ctx.schema)
+        client = kind(ctx.target, schema=ctx.schema)
     else:
         ctx.reject("with --client", "dsn", "schema")
         client = load_client(reference, kind)

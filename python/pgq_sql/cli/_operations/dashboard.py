@@ -10,6 +10,7 @@ from typing import Annotated, Any
 
 import typer
 
+from ..._db._conninfo import Target
 from .._input.options import integer_option
 from .._output.messages import FAILED, fail
 from .._output.values import print_json
@@ -43,8 +44,8 @@ def listen(host: str, port: int) -> socket.socket:
     return listener
 
 
-def serve(listener: socket.socket, dsn: str, as_json: bool, **options: Any) -> None:
-    """Print the URL, and serve `create_app(dsn, **options)` until SIGINT or SIGTERM."""
+def serve(listener: socket.socket, target: Target, as_json: bool, **options: Any) -> None:
+    """Print the URL, and serve `create_app(target, **options)` until SIGINT or SIGTERM."""
     import uvicorn
 
     from ...web import create_app
@@ -53,7 +54,7 @@ def serve(listener: socket.socket, dsn: str, as_json: bool, **options: Any) -> N
     password = os.environ.get(PASSWORD)
     auth = None if password else loopback_auth
     try:
-        app = create_app(dsn, password=password, auth=auth, **options)
+        app = create_app(target, password=password, auth=auth, **options)
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
     config = uvicorn.Config(app, log_level="warning", ws="none", timeout_graceful_shutdown=10)

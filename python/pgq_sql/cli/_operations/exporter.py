@@ -60,10 +60,10 @@ def _scraping_client(client: Client | AsyncClient, stack: ExitStack) -> Client:
     """Return a client for the threads of the scrapes, which have no default connection."""
     if isinstance(client, Client):
         return joining(client, None)
-    dsn = database_of(client).conninfo
-    if not isinstance(dsn, str | None):
+    database = database_of(client)
+    if not isinstance(database.conninfo, str):
         raise typer.BadParameter(
             "needs a Client, or an AsyncClient that was created from a connection string",
             param_hint="--queue-metrics",
         )
-    return stack.enter_context(Client(dsn, schema=client.schema))
+    return stack.enter_context(Client(database.resolved_target, schema=client.schema))

@@ -83,10 +83,10 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit)
     """Run the worker until it stops, close its client, and return its counts."""
     dump_stack_on_crash()
     client = client_of(worker)
-    conninfo = database_of(client).conninfo
+    database = database_of(client)
     with (
-        grant_hint(conninfo, client.schema, "worker")
-        if isinstance(conninfo, str)
+        grant_hint(database.resolved_target, client.schema, "worker")
+        if isinstance(database.conninfo, str)
         else nullcontext(),
         reporting_exits("the application stopped the worker"),
     ):

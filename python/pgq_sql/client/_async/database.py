@@ -17,7 +17,15 @@ from psycopg.rows import tuple_row
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import AsyncJoinable, Current, async_default_of, async_joined
-from ..._db._conninfo import AsyncPool, LateDsn, login_of, with_address, with_defaults, with_login
+from ..._db._conninfo import (
+    AsyncPool,
+    LateDsn,
+    LoginTarget,
+    Target,
+    with_address,
+    with_defaults,
+    with_login,
+)
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._listener_dsn import ListenerDsn
 from ..._db._loaders import loaders
@@ -50,31 +58,35 @@ EAGER_CONNECTIONS = 2
 """The connections that are opened together if a handler could block the loop that opens them."""
 
 
+def _connector_for(target: str | LateDsn | LoginTarget) -> Connector:
+    if isinstance(target, LateDsn):
+        return Connector(late_dsn=target)
+    if isinstance(target, LoginTarget):
+        return Connector(with_defaults(target.dsn), login=target.login)
+    return Connector(with_defaults(target))
+
+
 class Database:
     """The connections, statements and JSON codec with which a client reaches one schema."""
 
     def __init__(
         self,
-        conninfo: str | AsyncPool | LateDsn | None,
+        conninfo: str | AsyncPool | LateDsn | LoginTarget | None,
         schema: str,
         dumps: _json.Dumps | None,
         loads: _json.Loads | None,
     ) -> None:
         if conninfo is None:
             conninfo = os.environ.get("PGQ_DSN") or LateDsn()
-        self.target: Any = conninfo
+        self.target: Target = conninfo
         """The argument with which another client of this process reaches the same database."""
         # As the application passed them to the client.
         self.schema, self.dumps, self.loads = schema, dumps, loads
         self._set_codec(_json.checked(dumps) if dumps else _json.dumps, loads or _json.loads)
         self.router_marker = _router_guard.marker(schema)
         self.source: Source
-        if isinstance(conninfo, str | LateDsn):
-            self.connector = (
-                Connector(with_defaults(conninfo), login=login_of(conninfo))
-                if isinstance(conninfo, str)
-                else Connector(late_dsn=conninfo)
-            )
+        if isinstance(conninfo, str | LateDsn | LoginTarget):
+            self.connector = _connector_for(conninfo)
             self.sessions = Sessions(None)
             self.source = OwnConnections(self.connector.open, self.sessions, MAX_CONNECTIONS)
         else:
@@ -93,6 +105,11 @@ class Database:
     @property
     def conninfo(self) -> str | AsyncPool:
         """The application's connection string or pool. The default is the value of PGQ_DSN."""
+        return self.target.dsn if isinstance(self.target, LoginTarget) else self.resolved_target
+
+    @property
+    def resolved_target(self) -> Target:
+        """Like `target`, but a later change of PGQ_DSN does not affect it."""
         return self.target.read() if isinstance(self.target, LateDsn) else self.target
 
     def _set_codec(self, encode: Callable[[object], str], decode: _json.Loads) -> None:
@@ -162,9 +179,9 @@ class Database:
         )
         return clone
 
-    def at(self, conninfo: str, schema: str) -> Self:
+    def at(self, target: str | LoginTarget, schema: str) -> Self:
         """Return a new object with the application's codec for another installation."""
-        return type(self)(conninfo, schema, self.dumps, self.loads)
+        return type(self)(target, schema, self.dumps, self.loads)
 
     def for_shard(self, shard: ShardAddress | None) -> Self:
         """Return a new object with this login for a shard, or for this server if that is None."""
@@ -174,7 +191,7 @@ class Database:
                 hint="Create a pool for the address that queue_shard() returns.",
             )
         if shard is None:
-            return self.at(self.conninfo, self.schema)
+            return self.at(self.resolved_target, self.schema)
         dsn = with_address(with_defaults(self.conninfo), shard.conninfo)
         return self.at(with_login(dsn, self.connector.login), shard.schema)
 

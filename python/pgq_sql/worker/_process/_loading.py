@@ -126,9 +126,15 @@ class _Loaders:
 
 
 def _client_recipe(client: Any) -> Callable[[], object]:
-    names = ("conninfo", "schema", "dumps", "loads")
+    database = database_of(client)
     kind: Callable[..., object] = type(client)
-    return partial(kind, **{name: getattr(database_of(client), name) for name in names})
+    return partial(
+        kind,
+        conninfo=database.resolved_target,
+        schema=database.schema,
+        dumps=database.dumps,
+        loads=database.loads,
+    )
 
 
 def _members(root: Any, queues: Collection[str]) -> dict[str, object]:

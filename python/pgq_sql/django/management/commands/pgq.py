@@ -18,6 +18,7 @@ from django.core.management import BaseCommand, CommandError, call_command
 from django.core.management.base import OutputWrapper
 from django.db import OperationalError, connections
 
+from ...._db._conninfo import Login
 from ....cli._app import run, run_program
 from ....cli._host import Host
 from ....worker._internal import DRAIN_TIMEOUT, is_library, limit_exit
@@ -119,8 +120,8 @@ class Command(BaseCommand):
                 connection.close()
 
 
-def _database() -> tuple[str, str]:
-    return _settings.with_current_login(_settings.conninfo()), _settings.current().schema
+def _database() -> tuple[str, str, Login]:
+    return _settings.conninfo(), _settings.current().schema, _settings.backend_login()
 
 
 def _record_migrations() -> None:
