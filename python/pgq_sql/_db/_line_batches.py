@@ -3,6 +3,9 @@
 FETCH counts only rows, and the length of the next lines is unknown. The query therefore adds null
 rows after a long line, in proportion to its length. A fetch then returns at most
 `FETCH_ROWS * BYTES_PER_ROW` bytes besides its last line.
+
+psycopg's `cursor.stream()` needs no null rows, but its statement runs until the reader has nearly
+finished. A connection's `statement_timeout` would then cancel the export of a slow reader.
 """
 
 FETCH_ROWS = 2000

@@ -1,5 +1,7 @@
 """Exports, imports and migrations lift the timeouts of the role, not of the connection."""
 
+from contextlib import closing
+
 import pytest
 from psycopg.conninfo import make_conninfo
 
@@ -33,6 +35,19 @@ def test_export_and_import(limited, conn, options, expected):
     with Client(make_conninfo(limited, options=options)) as client:
         assert list(client.export_jobs()) == expected
         assert list(client.import_jobs(["{}"])) == [*expected, "end"]
+
+
+def test_export_runs_no_statement_while_the_reader_pauses(client, conn):
+    """The connection's own statement_timeout would otherwise count the reader's time."""
+    # The lines exceed the socket's buffers.
+    conn.execute("""
+        create or replace function pgq_sql.export_jobs(
+          queues text[] default null, options jsonb default '{}')
+        returns setof text language sql
+        as $$ select rpad(pg_backend_pid()::text, 1000) from generate_series(1, 20000) $$""")
+    with closing(client.export_jobs()) as lines:
+        query = "select state from pg_stat_activity where pid = %s"
+        assert conn.execute(query, [int(next(lines))]).fetchall() == [("idle in transaction",)]
 
 
 def test_migration_keeps_only_the_idle_timeout(limited, monkeypatch):
