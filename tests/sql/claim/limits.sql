@@ -89,10 +89,11 @@ select is(pg_temp.take('b'), 1::bigint, 'the running job still counts');
 select is(
   (select count(distinct group_key) from jobs where queue = 'b' and state = 'running'), 2::bigint,
   'group_limit also applies');
-select cmp_ok((select count(*) from throttle where queue_id = 3), '<=', 2::bigint,
-  'old usage rows are deleted');
+select id as b_id from queue where name = 'b' and current \gset
+select is(count(*), 1::bigint, 'old usage rows are deleted') from throttle where queue_id = :b_id;
 select drop_queue('b', force => true);
-select is_empty($$ select from throttle where queue_id = 3 $$, 'drop_queue deletes the usage rows');
+select is(count(*), 0::bigint, 'drop_queue deletes the usage rows')
+from throttle where queue_id = :b_id;
 
 -- Jobs with an expiry in a limited queue.
 select create_queue('e', max_running => 5);

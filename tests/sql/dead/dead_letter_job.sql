@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(12);
+select plan(13);
 select create_queue('q');
 select pg_temp.put_group('a b c d', 'g');
 select pg_temp.take();
@@ -26,7 +26,9 @@ select redrive(array[pg_temp.id('parent')]);
 select is(pg_temp.take(), 'child', 'a redriven parent waits for its child');
 
 select create_queue('letters'), create_queue('source', dead_letter_queue => 'letters');
-select suspend(job_id), dead_letter_job(job_id) from enqueue('source', '"e"', dedup_key => 'k');
+select suspend(job_id) from enqueue('source', '"e"', dedup_key => 'k');
+select is((select count(*) from dedup_keys), 1::bigint, 'a suspended job holds its key');
+select dead_letter_job(pg_temp.id('e'));
 select is((select payload ->> 'payload' from pop('letters')), 'e', 'the dead-letter queue applies');
 select is((select count(*) from dedup_keys), 0::bigint, 'the key is released');
 select throws_ok($$ select dead_letter_job(null) $$, '22023', null, 'null is rejected');

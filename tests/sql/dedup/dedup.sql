@@ -219,7 +219,7 @@ select is(
 select pg_temp.holder('running') as id \gset
 select dead_letter(:id, 1);
 select redrive(array[:id]);
-select is((select dedup_key from pg_temp.only_job()), null, 'a redriven job has no key');
+select is(dedup_key, null, 'a redriven job has no key') from pg_temp.only_job();
 
 -- A stale row of dedup.
 insert into dedup (queue_id, key, job_id) select id, 'stale', 0 from queue where name = 'q';

@@ -100,7 +100,7 @@ from (values
   ('drop_queue(''q'', true); create_queue(''q'')', '2 inserted')
 ) v (way, expected);
 select pg_temp.after('dead_letter(1, 1); redrive(''{1}'')');
-select is((select dedup_key from get_job(1)), null, 'a redriven job has no key');
+select is(dedup_key, null, 'a redriven job has no key') from get_job(1);
 select pop('q');
 select is(pg_temp.put('3'), '1 existing', 'the window survives the redriven job');
 

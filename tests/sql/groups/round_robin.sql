@@ -96,7 +96,7 @@ select is(pg_temp.take('q', 1), 'b1', 'a job far from the head is claimed');
 select set_config('test.ahead', '1 hour', true);
 select is(pg_temp.run(2), 'a b1', 'a claim recovers its expired lease');
 select pg_temp.run(70);
-select cmp_ok(count(*), '<=', 64::bigint, 'old cursor rows are deleted') from group_cursor;
+select ok(count(*) between 1 and 64, 'old cursor rows are deleted') from group_cursor;
 select drop_queue('q', force => true);
 select is_empty('table group_cursor', 'drop_queue deletes the rest');
 

@@ -199,7 +199,7 @@ select resume_queue('q');
 select is((select paused from queue_stats('q')), false, 'paused is false after resume_queue');
 
 select create_queue('big', keep_done => '1 day');
-select is((select oldest_ready from queue_stats('big')), null, 'an empty queue has no oldest job');
+select is(oldest_ready, null, 'an empty queue has no oldest job') from queue_stats('big');
 select count(*) from enqueue_many('big', array_fill('1'::jsonb, array[7]));
 select results_eq(
   $$ select ready, exact from queue_stats('big', 8) $$, $$ values (7::bigint, true) $$,

@@ -113,10 +113,10 @@ create temp view periods as
 select c.* from custom_lease c join queue q on q.id = c.queue_id where q.name = 'steady';
 select pg_temp.consume(30000, 30, '10 s');
 select is(count(*), 1::bigint, 'a steady consumer has one period') from periods;
-select cmp_ok(count(*), '<=', 4::bigint, 'and heartbeats delete the starts of ended jobs')
+select ok(count(*) between 1 and 4, 'and heartbeats delete the starts of ended jobs')
 from attempt_start where job_id > :first_id;
 select pg_temp.consume(32000, 300, '10 s');
-select cmp_ok(count(*), '<=', 16::bigint, 'an occasional one has a limited number') from periods;
+select ok(count(*) between 1 and 16, 'an occasional one has a limited number') from periods;
 select is(min(ends_from), now() + '30010 s', 'which still cover the first lease') from periods;
 select drop_queue('steady');
 select is_empty(

@@ -7,7 +7,7 @@ create role pgq_test_worker;
 create role pgq_test_observer;
 create role pgq_test_admin;
 create role pgq_test_stranger;
-select plan(37 + (select count(*) * 5 from _capabilities())::int);
+select plan(38 + (select count(*) * 5 from _capabilities())::int);
 select create_queue('q');
 
 select grant_access('pgq test Producer', 'producer');
@@ -159,6 +159,7 @@ grant select on admin_call to public;
 set local role pgq_test_stranger;
 create temp table rejection as select proname, pg_temp.error_of(query) as error from admin_call;
 reset role;
+select isnt_empty('table rejection', 'the stranger has called admin functions');
 select is_empty(
   $$ select * from rejection
      where error !~ format('^42501 permission denied for function (pgq_sql[.])?%s:', proname) $$,

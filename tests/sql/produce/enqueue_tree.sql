@@ -33,7 +33,7 @@ select results_eq(
     {"dedup_key": "k", "children": [{}, {"children": [{}]}]}, {"payload": 7}]}') $$,
   $$ values (7::bigint, null::bigint, 'inserted'), (6, 7, 'existing'), (8, 7, 'inserted') $$,
   'a duplicate node''s descendants are skipped');
-select is((select parent_id from jobs where job_id = 6), null, 'the existing job gets no parent');
+select is(parent_id, null, 'the existing job gets no parent') from jobs where job_id = 6;
 
 -- Errors name the node.
 create function pg_temp.tree_error(tree jsonb)

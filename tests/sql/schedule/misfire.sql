@@ -52,7 +52,7 @@ select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire_window => ''4 min'''), null,
   'a tick outside the window is dropped');
-select is((select last_run_at from schedules), null, 'last_run_at stays null');
+select is(last_run_at, null, 'last_run_at stays null') from schedules;
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire_window => ''270 s''', '12:34:29'), '12:30',

@@ -117,7 +117,7 @@ select is(schedule('s', 'q', every => '2 h', misfire => 'all'), true,
   'a paused schedule can be changed');
 select is(pg_temp.fired(), 0::bigint, 'no tick fires during the pause');
 select is(next_run_at('q'), null, 'next_run_at ignores a paused schedule');
-select is((select next_run_at from schedules where name = 's'), null, 'the view shows no next run');
+select is(next_run_at, null, 'the view shows no next run') from schedules where name = 's';
 select is(resume_schedule('s'), true, 'the schedule is resumed');
 select is(resume_schedule('s'), false, 'a second resume returns false');
 select is(pg_temp.fired(), 0::bigint, 'ticks during the pause are dropped');

@@ -20,7 +20,7 @@ select is(pg_temp.next_tick(), '14:00', 'a new time zone moves it');
 update schedules set cron = null, every = '10 minutes';
 select is(pg_temp.next_tick(), '12:10', 'an interval replaces the cron expression');
 update schedules set timezone = 'Asia/Tokyo';
-select is((select timezone from schedules), null, 'a schedule with an interval has no time zone');
+select is(timezone, null, 'a schedule with an interval has no time zone') from schedules;
 
 update schedules set paused = true;
 select is(pg_temp.next_tick(), null, 'a paused schedule has no next tick');
@@ -33,7 +33,7 @@ select is(pg_temp.next_tick(), '12:30', 'it resumes without the ticks of the pau
 update schedules set misfire = 'skip';
 select is((select misfire_window from schedules), '2 minutes', 'skip gets its default window');
 update schedules set misfire = 'all';
-select is((select misfire_window from schedules), null, 'another misfire removes that default');
+select is(misfire_window, null, 'another misfire removes that default') from schedules;
 
 select throws_ok('update schedules set ' || change, '22023', null, 'rejected: ' || change)
 from unnest(array[

@@ -11,7 +11,7 @@ select job_id as one, token from j where n = 1 \gset
 select job_id as two from j where n = 2 \gset
 select job_id as three from j where n = 3 \gset
 
-select is((select progress from get_job(:one)), null, 'no progress at first');
+select is(progress, null, 'no progress at first') from get_job(:one);
 select results_eq(
   format($$ select outcome, lease_until - observed_at
      from heartbeat(%s, 1, progress => '{"done": 1}') $$, :one),
