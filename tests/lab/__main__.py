@@ -3,7 +3,7 @@
 Without a command, runs the slow tests, the previous release's tests and then every experiment. An
 experiment that passes replaces its record in tests/lab/results and updates docs/reliability.md,
 unless it was given --no-save or an option that changes its method. The exit status is 1 if a test
-fails or a violation is found.
+fails, a violation is found or a check examined nothing.
 """
 
 import argparse
@@ -11,15 +11,18 @@ import logging
 import random
 import subprocess
 import sys
+import tempfile
 import time
 from dataclasses import asdict, replace
+from xml.etree import ElementTree
 
 from bench.harness.delays import NO_DELAYS, Delays
 from harness import claim_paths
 from lab import page
 from lab.experiments import EXPERIMENTS
+from lab.other_load import OtherLoad, describe_load
 from lab.previous import command as previous
-from lab.records import Record
+from lab.records import Record, unexamined
 from support.postgres.servers import ROOT
 
 ALIASES = {"histories": ["stress"], "models": ["model"], "sequences": ["steps"]}
@@ -30,7 +33,7 @@ def main(argv):
     if not argv:
         return max(main([command]) for command in ("slow", "previous", *runnable_experiments()))
     if argv[0] == "slow":
-        return subprocess.call([sys.executable, "-m", "pytest", "-m", "slow", *argv[1:]], cwd=ROOT)
+        return run_slow_tests(argv[1:])
     if argv[0] == "previous":
         return previous.main(argv[1:])
     options = build_parser().parse_args(argv)
@@ -38,6 +41,19 @@ def main(argv):
         page.write()
         return 0
     return run_experiment(options)
+
+
+def run_slow_tests(arguments: list[str]) -> int:
+    with tempfile.NamedTemporaryFile() as report:
+        pytest = [sys.executable, "-m", "pytest", "-m", "slow", *arguments]
+        if status := subprocess.call([*pytest, f"--junitxml={report.name}"], cwd=ROOT):
+            return status
+        cases = ElementTree.parse(report.name).iter("testcase")
+    # pytest succeeds if it skips every test.
+    if all(case.find("skipped") is not None for case in cases):
+        print("FAILED: no test ran")
+        return 1
+    return 0
 
 
 def runnable_experiments():
@@ -81,17 +97,23 @@ def run_experiment(options):
     print(f"{options.name}, seed {options.seed}", flush=True)
     started = time.time()
     experiment = EXPERIMENTS[options.name]
+    load = OtherLoad() if getattr(experiment, "ALONE", False) and sys.platform == "linux" else None
     outcome = experiment.run(options)
+    other_load = load.cores() if load else None
     if hasattr(experiment, "CLAIM_PATHS"):
         outcome = check_claim_paths(experiment, options, outcome)
     for label, value in (outcome.figures | outcome.violations).items():
         print(f"  {label}: {value}")
-    if any(outcome.violations.values()):
-        print("FAILED", *outcome.details, sep="\n")
+    if other_load is not None:
+        print(describe_load(other_load))
+    empty = unexamined(outcome.figures, getattr(experiment, "MAY_BE_ZERO", ()))
+    if empty or any(outcome.violations.values()):
+        reasons = [f'a check examined nothing: "{label}" is 0' for label in empty]
+        print("FAILED", *outcome.details, *reasons, sep="\n")
         return 1
     recorded_options = getattr(experiment, "RECORDED_OPTIONS", ())
     if should_save(options, recorded_options):
-        Record.of(options, recorded_options, outcome, started).save()
+        Record.of(options, recorded_options, outcome, started, other_load).save()
         if outcome.plot:
             outcome.plot.savefig(page.PATH.with_name(f"{options.name}.png"), dpi=110)
         page.write()
@@ -100,8 +122,9 @@ def run_experiment(options):
 
 def check_claim_paths(experiment, options, outcome):
     """Adds the leases to the figures, and the paths that have none to the violations."""
-    partial = hasattr(experiment, "is_partial") and experiment.is_partial(options)
-    missing = claim_paths.unreached(outcome.leases, () if partial else experiment.CLAIM_PATHS)
+    if hasattr(experiment, "is_partial") and experiment.is_partial(options):
+        return outcome
+    missing = claim_paths.unreached(outcome.leases, experiment.CLAIM_PATHS)
     leases = {f"leases by claim path: {path}": n for path, n in sorted(outcome.leases.items())}
     return replace(
         outcome,

@@ -1,11 +1,11 @@
-"""Generates docs/reliability.md from the experiments' methods and records."""
+"""Generates docs/reliability.md from the experiments' summaries and records."""
 
-import textwrap
+import re
 
-from harness.claim_paths import PATHS
 from lab.experiments import EXPERIMENTS
+from lab.other_load import describe_load
 from lab.promises import PROMISES, TESTS
-from lab.records import Record
+from lab.records import Record, unexamined
 from support.postgres.servers import ROOT
 
 PATH = ROOT / "docs" / "reliability.md"
@@ -15,24 +15,21 @@ INTRODUCTION = """\
 # Reliability tests
 
 These experiments test the numbered [promises](explanation/promises.md) under faults and random
-concurrent load. Each section names the schema release and the commit on which its figures were
-measured.
+concurrent load. Each section summarizes the last recorded run. Its record lists every check.
 """
 
 READING_NOTES = """\
-`make lab` runs the slow tests and every experiment, and regenerates this page. Each section gives
-the command for one experiment; add `--no-save` to keep the recorded figures. A seed repeats the
-random choices but not the interleaving, so counts vary between runs. A `+` after a commit means
-that the working tree had uncommitted changes. Every experiment except `pickup` ran beside other
-tests on the same machine, so its durations and rates are not benchmarks.
+A run without violations does not prove that they are impossible. A run fails if a check examined
+nothing, but records before release 0011 lack some of the counts that show this. For speed, see
+[Performance](performance.md).
 
-Rows in **bold** count violations and must be 0. A clean run does not prove that violations are
-impossible. After n trials without one, the 95% upper confidence bound on their rate is 3/n,
-assuming independent trials.
+`make lab` runs every experiment and regenerates this page. Add `--no-save` to the arguments of one
+experiment to keep its record. A seed repeats the random choices but not the interleaving, so counts
+vary. `--commit-ms` and `--round-trip-ms` simulate a remote server.
 
-An experiment that lists [claim paths](internals/testing.md#claim-paths) fails unless a claim leases
-a job on each. The records in `tests/lab/results` have the number of leases on each path, and each
-experiment's other counters.
+Workers with the [production guide's](howto/production.md) command
+[also run](../tests/lab/production.py) through the faults of {production}. They must finish every
+job, log each interrupted attempt, and not repeat a job whose lease outlasts an outage.
 """
 
 
@@ -42,7 +39,9 @@ def write():
 
 def render():
     records = [record for name in EXPERIMENTS if (record := Record.load(name))]
-    parts = [INTRODUCTION, evidence(records), READING_NOTES, *map(section, records)]
+    production = [f"`{r.experiment}`" for r in records if "production workers: jobs" in r.figures]
+    notes = READING_NOTES.format(production=", ".join(production))
+    parts = [INTRODUCTION, evidence(records), notes, *map(section, records)]
     return "\n".join(parts)
 
 
@@ -59,29 +58,44 @@ def evidence(records):
     return "\n".join([*lines, "", f"The other experiments are {others}."]) + "\n"
 
 
-def required_paths(experiment):
-    if not (paths := getattr(experiment, "CLAIM_PATHS", ())):
-        return ""
-    names = "all" if set(paths) == set(PATHS) else ", ".join(paths)
-    return f"\n{textwrap.fill(f'Required claim paths: {names}.', 100)}\n"
+def section(record: Record) -> str:
+    name, experiment = record.experiment, EXPERIMENTS[record.experiment]
+    figures = record.figures
+    if hasattr(experiment, "derived_figures"):
+        figures = figures | experiment.derived_figures(figures)
 
+    def figure(placeholder: re.Match[str]) -> str:
+        value = figures[placeholder[1]]
+        return value if isinstance(value, str) else f"{value:,}"
 
-def section(record):
-    experiment = EXPERIMENTS[record.experiment]
-    method = experiment.__doc__ + required_paths(experiment)
-    lines = [f"## {record.experiment.capitalize()}", "", method, "| Measure | Value |", "|---|---|"]
-    counters = ("leases by claim path: ", *getattr(experiment, "COUNTERS", ()))
-    for label, value in record.figures.items():
-        if label.startswith(counters):
-            continue
-        lines.append(f"| {label} | {value if isinstance(value, str) else format(value, ',')} |")
-    lines += [f"| **{label}** | **{count}** |" for label, count in record.violations.items()]
-    if trials := record.figures.get(getattr(experiment, "TRIALS", None)):
-        label = f"upper bound on violations per trial (n = {experiment.TRIALS})"
-        lines.append(f"| {label} | {3 / trials:.2g} |")
-    lines += [
-        "",
-        f"`{record.command}` took {record.seconds} s on {record.server}",
-        f"(release {record.release}, commit {record.commit}). {record.note}".rstrip(),
+    lines = [
+        f"## {name.capitalize()}\n",
+        experiment.__doc__.splitlines()[0],
+        re.sub(r"\{([^}]+)\}", figure, " ".join(experiment.SUMMARY.split())),
+        result(record),
+        "" if record.other_load is None else describe_load(record.other_load),
+        record.note,
+        # The packager's version and the settings of the server remain in the record.
+        f"\nRelease {record.release}, {re.split(r' [(-]|, fsync', record.server)[0]}:",
+        f"`{record.command}`",
+        f"([method](../tests/lab/experiments/{name}.py),",
+        f"[record](../tests/lab/results/{name}.json)).",
     ]
-    return "\n".join(lines) + "\n"
+    if PATH.with_name(f"{name}.png").exists():
+        lines.append(f"\n![The run's measurements over time]({name}.png)")
+    return "\n".join(filter(None, lines)) + "\n"
+
+
+def result(record: Record) -> str:
+    """Judges a record by the current rules, which may be stricter than those of its run."""
+    experiment = EXPERIMENTS[record.experiment]
+    problems = [f"{label}: {count}" for label, count in record.violations.items() if count]
+    problems += [
+        f'a check examined nothing ("{label}" is 0)'
+        for label in unexamined(record.figures, getattr(experiment, "MAY_BE_ZERO", ()))
+    ]
+    if hasattr(experiment, "exceeded_limits"):
+        problems += experiment.exceeded_limits(record.figures)
+    if problems:
+        return f"**This run does not pass:** {'; '.join(problems)}. The other checks passed."
+    return "The run found no violation."

@@ -1,4 +1,13 @@
-"""Adds the production guide's workers, from harness/load/production.py, to an experiment."""
+"""Adds the production guide's workers, from harness/load/production.py, to an experiment.
+
+The three *production workers* have their own database on the experiment's server. One runs the
+guide's command, with four child processes. The others omit `--processes`, and use threads and
+coroutines. Their jobs have 2-second leases and quick retries, and 2% exceed their timeout once.
+
+In a *long outage*, each worker holds two more jobs. The lease of one expires, which must stop a
+child and a coroutine. The other has a 60-second lease, and must run only once if the outage ends
+within 30 seconds. An experiment fails if none of its outages does.
+"""
 
 from collections import Counter
 from contextlib import contextmanager

@@ -11,6 +11,8 @@ from typing import Any
 from bench.harness.delays import Delays
 from support.postgres.servers import ROOT
 
+Figures = dict[str, int | float | str]
+
 RESULTS = Path(__file__).parent / "results"
 WRITTEN_BY_THE_LAB = (
     "tests/lab/results",
@@ -32,10 +34,20 @@ def tested_commit():
     return (git("rev-parse", "--short", "HEAD") or "unknown") + ("+" if changed else "")
 
 
+def unexamined(figures: Figures, may_be_zero: tuple[str, ...] = ()) -> list[str]:
+    """Returns the labels of the counts that are 0, unless they begin with one of `may_be_zero`."""
+    return [
+        label
+        for label, value in figures.items()
+        if isinstance(value, int) and value == 0 and not label.startswith(may_be_zero)
+    ]
+
+
 @dataclass(frozen=True)
 class Outcome:
     server: str
-    figures: dict[str, int | float | str]
+    figures: Figures
+    """Includes a count of each fault, and of what each check examined. A count of 0 fails."""
     violations: dict[str, int]
     """Counts that must be 0."""
     details: list[str] = field(default_factory=list)
@@ -58,13 +70,15 @@ class Record:
     command: str
     seconds: int
     server: str
-    figures: dict[str, int | float | str]
+    figures: Figures
     violations: dict[str, int]
     note: str = ""
     """A remark on this run, such as a difference from the current method."""
+    other_load: float | None = None
+    """The mean number of cores that other processes used, if the run measured it."""
 
     @classmethod
-    def of(cls, options, recorded_options, outcome, started):
+    def of(cls, options, recorded_options, outcome, started, other_load):
         arguments = f"{options.name} --seed {options.seed}"
         arguments += f" --minutes {options.minutes:g}" if options.minutes is not None else ""
         for name in (*recorded_options, "pg"):
@@ -87,6 +101,7 @@ class Record:
             figures=outcome.figures,
             violations=outcome.violations,
             note=options.note,
+            other_load=other_load,
         )
 
     @classmethod

@@ -74,6 +74,7 @@ class Chaos:
         self.unnamed_attempts = []
         self.faults = Counter()
         self.terminated_sessions = 0
+        self._rolled_back = 0
         self._started = 0
         self._spared = []
 
@@ -95,6 +96,7 @@ class Chaos:
                     self._wait_for_progress()
                     self._inject(faults)
                     self._wait_for_progress()
+            self._rolled_back = len(produce.ledger.rolled_back)
             with self.pool.connect() as conn:
                 self.pool.sleep(RECOVERY_TIMEOUT, until=lambda: is_drained(conn))
                 self.failed_workers.update(shut_down(self.workers))
@@ -201,6 +203,7 @@ class Chaos:
             **{f"fault: {name}": count for name, count in sorted(self.faults.items())},
             "sessions terminated": self.terminated_sessions,
             "jobs": totals.jobs,
+            "jobs rolled back": self._rolled_back,
             "job effects": totals.effects,
             "settlements of lost leases rejected": settlements.stale_rejected,
             "attempts compared with the log": len(audit.stopped + audit.repeated),

@@ -63,6 +63,7 @@ class MixedLoad:
         self.snapshot_span = (duration / 3, duration * 2 / 3)
         self.samples = []
         self.crash_times = []
+        self.snapshots = 0
         self._started = 0.0
 
     def run(self, *, crashes):
@@ -112,6 +113,7 @@ class MixedLoad:
             time.sleep(0.1)
             return
         begin(conn, "repeatable read")
+        self.snapshots += 1
         while self._elapsed() < end:
             conn.execute("select from ledger.enqueued limit 1")
             self.pool.sleep(0.1)

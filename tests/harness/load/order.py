@@ -150,6 +150,7 @@ class Order:
             "sessions killed": self.killer.kills,
             "deadlocks": self.deadlocks,
             **self.history.returns,
+            **Checker(self.history).examined(self.queues),
         }
 
     def events(self, job_id):

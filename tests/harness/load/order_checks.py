@@ -47,6 +47,20 @@ class Checker:
                 todo += [(since, job.id) for job in self.dependents[job_id]]
         return found
 
+    def examined(self, queues: tuple[str, ...]) -> dict[str, int]:
+        """Counts the jobs that the checks of limits, children and dependencies apply to."""
+        ran = [job for job in self.history.jobs if self.runs.get(job.id)]
+        return {
+            **{
+                f"jobs that ran in {name}": sum(job.queue == name for job in ran) for name in queues
+            },
+            "parents that ran": sum(bool(self.children[job.id]) for job in ran),
+            "dependents that ran": sum(bool(job.depends_on) for job in ran),
+            "jobs with a failed dependency": sum(
+                any(other in self.aborted for other in job.depends_on) for job in self.history.jobs
+            ),
+        }
+
     def alive_until(self, job_id):
         """Returns the time until which a committed job was certainly alive."""
         own = max((end.sent for end in self.ends[job_id]), default=NEVER)

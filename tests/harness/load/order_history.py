@@ -67,7 +67,7 @@ class History(Ledger):
     """Jobs that `resume` may have released from their dependencies."""
     renumbered: set[int] = field(default_factory=set)
     """Jobs that were missing directly after their replay."""
-    returns: Counter[str] = field(default_factory=Counter)
+    returns: Counter[str] = field(default_factory=lambda: Counter({"dead letters replayed": 0}))
     """How many jobs were replayed, restored singly, and restored with their pipeline."""
     recent: deque[int] = field(default_factory=lambda: deque(maxlen=60))
     unfinished: set[int] = field(default_factory=set)

@@ -128,6 +128,7 @@ class Stress:
     def figures(self):
         return {
             "jobs": len(self.ledger.committed),
+            "jobs rolled back": len(self.ledger.rolled_back),
             "leases": len(self.ledger.claims),
             "sessions killed": self.killer.kills,
         }

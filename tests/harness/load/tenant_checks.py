@@ -4,6 +4,7 @@ A change takes effect at some time between `began` and `committed`, and a claim 
 `began` and `returned`. The checks use only the claims that certainly ran under one setting.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
@@ -120,15 +121,21 @@ def out_of_order(starts: Sequence[Start]) -> list[Start]:
 
 
 def check_group(
-    starts: Sequence[Start], changes: Sequence[Change], queue_slots: int
+    starts: Sequence[Start], changes: Sequence[Change], queue_slots: int, examined: Counter[str]
 ) -> dict[str, list[Start]]:
-    """Returns the offending starts for each violation. `changes` must be in order of time."""
+    """Returns the offending starts for each violation, and counts the `examined` ones.
+
+    `changes` must be in order of time.
+    """
     found = {"rate": [], "slots": [], "order": [], "pause": during_pause(starts, changes)}
     history = list(periods(changes, queue_slots))
     for limits, since, until in history:
         within = [start for start in starts if since < start.began and start.returned < until]
         found["rate"] += over_rate(within, limits)
         found["slots"] += over_slots(within, starts, limits.slots)
+        examined["rate"] += len(within[limits.rate :])
+        examined["slots"] += len(within) if limits.slots < len(starts) else 0
     if all(limits.slots == 1 for limits, _, _ in history):
         found["order"] = out_of_order(starts)
+        examined["order"] += len(starts[1:])
     return found

@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -120,9 +120,11 @@ class Tenants:
         for start in starts:
             groups[start.group_key].append(start)
         found: dict[str, list[Any]] = defaultdict(list)
+        examined = Counter(rate=0, slots=0, order=0)
         for key, group in groups.items():
             relevant = [change for change in changes if change.group_key in (key, None)]
-            for name, offending in check_group(group, relevant, self.plan.group_limit).items():
+            checked = check_group(group, relevant, self.plan.group_limit, examined)
+            for name, offending in checked.items():
                 found[name] += offending
         found["unfinished"] = conn.execute(
             "select id, group_key, turn, awaited, run_at::text from pgq_sql.job order by id"
@@ -133,6 +135,7 @@ class Tenants:
             "groups": len(groups),
             "attempts started": len(starts),
             "attempts that did not finish their job": sum(s.acked is None for s in starts),
+            **{f"attempts checked for {name}": count for name, count in examined.items()},
             "pauses": pauses,
             "resumes": resumes,
             "changes of limits": len(changes) - pauses - resumes,

@@ -1,16 +1,19 @@
 """The experiments, in the order of docs/reliability.md.
 
-Each module defines `run(options)`, which returns an `Outcome`. Its docstring, in Markdown, is the
-summary and the method on the page. It may also define:
+Each module's docstring is its method. It defines `run(options)`, which returns an `Outcome`, and
+`SUMMARY`, which follows the docstring's first line on the page. The page replaces each `{label}` in
+it with that figure of the record. A module may also define:
 
+ALONE             true if it measures times, so that its record states the load of other processes
 CLAIM_PATHS       the paths of harness/claim_paths.py on which its `Outcome` must have leases
-COUNTERS          the beginnings of the labels of figures that the record has and the page omits
 DELAYS            true if it takes --commit-ms and --round-trip-ms, which its record then states
+MAY_BE_ZERO       the beginnings of the labels of counts on which no check depends
 MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
 RECORDED_OPTIONS  its own options that the method describes, so that a run with them is recorded
-TRIALS            the label of the figure that counts the opportunities for a violation
 add_options(add)  adds command-line options; `add` is argparse's `add_argument`
+derived_figures   returns further figures for SUMMARY, given those of a record
+exceeded_limits   describes the figures of a record that exceed the current limits
 is_partial        returns whether the options select too few runs to reach CLAIM_PATHS
 missing_programs  returns the programs that it lacks; a run of all experiments then skips it
 """

@@ -1,10 +1,10 @@
 """Checks that Prometheus fires each alert in its situation, and no other.
 
-Prometheus loads the [alerting rules](howto/alerts.md), with each minute shortened to two seconds.
-It scrapes a `pgq worker` that has the roles and the container's command line of the production
-guide. The experiment creates one situation after another, waits for exactly the expected alerts,
-removes the cause, and waits for silence. For the last situation, Prometheus scrapes the
-`QueueMetrics` of a router instead. Every alert of the rules file must have fired by the end.
+Prometheus loads the alerting rules, with each minute shortened to two seconds. It scrapes a `pgq
+worker` that has the roles and the container's command line of the production guide. The experiment
+creates one situation after another, waits for exactly the expected alerts, removes the cause, and
+waits for silence. For the last situation, Prometheus scrapes the `QueueMetrics` of a router
+instead. Every alert of the rules file must have fired by the end.
 
 A death must fire `PgqJobsDied` even if the reported number of dead jobs does not rise. That is the
 case in a queue with 11,000 dead jobs, while older ones are purged, and if the dead letter is
@@ -40,6 +40,10 @@ from support.postgres.cluster import routed_cluster, server_with_plproxy
 from support.postgres.servers import ROOT, wait_until
 from support.worker import workers
 
+SUMMARY = """
+Each of the {alerts in the rules file} [alerting rules](howto/alerts.md) must fire and end. Their
+durations are shortened.
+"""
 GUIDE = "docs/howto/production.md"
 SECONDS_PER_MINUTE = 2
 TIMEOUT = 45 * SECONDS_PER_MINUTE

@@ -9,8 +9,8 @@ completed further jobs. After two thirds, it kills shard 2 and promotes its sync
 forwarders also treat one successful delivery in twenty as a lost response, and so repeat it. Each
 committed order must have exactly one effect, and no other order may have any.
 
-The servers of shards 1 and 2 also have [production workers](#workers), for which both faults are
-long outages. Their jobs do not pass through the router.
+The servers of shards 1 and 2 also have production workers, for which both faults are long outages.
+Their jobs do not pass through the router.
 """
 
 import random
@@ -32,10 +32,14 @@ from support.postgres.cluster import server_with_plproxy
 from support.postgres.servers import wait_until
 from support.worker.workers import running
 
-COUNTERS = ("deliveries",)
-TRIALS = "jobs committed"
+SUMMARY = """
+Each of {jobs committed} committed jobs must take effect exactly once, and none of
+{jobs rolled back} that were rolled back.
+"""
 CLAIM_PATHS = ("plain",)
 BATCH = 50
+BURST = 1000
+"""The orders in progress at a fault. With a larger backlog, no lease would outlast the outage."""
 TIMEOUT = 600
 SETTINGS = {
     "max_attempts": 100,
@@ -128,38 +132,49 @@ class Deployment(ExitStack):
         for shard in shards:
             wait_for(shard.dsn, f"max(id) > {last} from effects")
 
+    @property
+    def databases(self) -> list[str]:
+        return [self.application, *(shard.dsn for shard in self.shards)]
+
+    def complete(self, count: int) -> None:
+        """Commits `count` orders, and waits until no job is left."""
+        self.produce(count)
+        for dsn in self.databases:
+            wait_for(dsn, "not exists (table pgq_sql.job)")
+
 
 def run(options):
     if options.jobs < 100:
         raise SystemExit("--jobs must be at least 100")
-    sixth = options.jobs // 6
+    third = options.jobs // 3
+    burst = min(BURST, third // 2)
     with Deployment() as system:
         system.start(options)
         steady, crashing, replicated = system.shards
+        system.complete(third - burst)
         with system.production[crashing].holding_jobs():
-            system.produce(2 * sixth, crashing)
+            system.produce(burst, crashing)
             crashing.primary.kill()
-            system.produce(sixth, steady, replicated)
+            system.produce(burst, steady, replicated)
             outlast_lease()
             crashing.primary.start()
+        system.complete(third - 2 * burst)
         with system.production[replicated].holding_jobs():
-            system.produce(sixth, replicated)
+            system.produce(burst, replicated)
             replicated.kill_primary()
             outlast_lease()
             replicated.promote()
         reports = [production.finish() for production in system.production.values()]
-        system.produce(options.jobs - 4 * sixth)
+        system.complete(options.jobs - 2 * third)
 
-        databases = [system.application, *(shard.dsn for shard in system.shards)]
-        for dsn in databases:
-            wait_for(dsn, "not exists (table pgq_sql.job)")
+        databases = system.databases
         orders = set(column(system.application, "table orders"))
         effects = Counter(each for dsn in databases[1:] for each in column(dsn, "table effects"))
         dead = sum(len(column(dsn, "select id from pgq_sql.dead_job")) for dsn in databases)
         leases = sum((claim_paths.leases(shard.dsn) for shard in system.shards), Counter())
         server = describe(steady.primary.server)
     figures = {
-        TRIALS: len(orders),
+        "jobs committed": len(orders),
         "jobs rolled back": system.rolled_back,
         "deliveries retried": sum(each.report.retried for each in system.forwarders),
         "deliveries repeated after a commit": sum(each.repeated for each in system.forwarders),

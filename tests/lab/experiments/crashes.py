@@ -5,10 +5,8 @@ kills a backend (PostgreSQL then ends all other sessions), or shuts the server d
 checkpoint. It compares the tables with the clients' records after each recovery and after the queue
 has drained. Finally, `pg_amcheck` verifies every table against its indexes.
 
-The [production workers](#workers) run through these crashes, and then through two long outages,
-after a kill of the postmaster and after a shutdown without a checkpoint.
-
-This tests process crashes, not power loss: the operating system keeps what the server has written.
+The production workers run through these crashes, and then through two long outages, after a kill of
+the postmaster and after a shutdown without a checkpoint.
 
 A job counts as committed only if its producer received the response. A commit without a response
 may also have succeeded, so more jobs can be acked than are counted as committed. After a crash,
@@ -25,10 +23,13 @@ from lab.production import production_workers, with_production
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
-COUNTERS = ("fault:", "jobs acked", "jobs whose", "jobs rolled", "ids of")
+SUMMARY = """
+{jobs committed} jobs ran through {crashes} crashes. No committed job or ack may be lost, and
+`pg_amcheck` must find no corruption. This tests process crashes, not power loss.
+"""
+MAY_BE_ZERO = ("jobs whose commit got no response", "ids of rolled-back jobs")
 DELAYS = True
 PROMISES = (1, 2, 4, 9, 10)
-TRIALS = "jobs committed"
 CLAIM_PATHS = ("plain",)
 
 

@@ -10,7 +10,11 @@ from harness.oracles.cron import OTHERS, compare, random_cases
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
-TRIALS = "cases"
+SUMMARY = """
+Of {cases} random cases, cronsim agreed in {cronsim agrees} and croniter in {croniter agrees}. A
+rule in the record must explain each difference.
+"""
+MAY_BE_ZERO = ("cronsim differs", "croniter differs")
 
 
 def add_options(add):

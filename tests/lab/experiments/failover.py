@@ -5,13 +5,13 @@ and `target_session_attrs=read-write`. The experiment kills the primary, usually
 replication, promotes the standby and starts a new one. All clients must reconnect by themselves.
 
 A synchronous standby (`synchronous_standby_names`) must keep every acknowledged commit. An
-asynchronous standby loses the commits that it has not received, and the table counts those losses.
+asynchronous standby loses the commits that it has not received, and the record counts those losses.
 Neither may issue a job id or a token twice, because a worker that claimed before the failover could
 then settle the wrong job.
 
-The [production workers](#workers) run through these failovers, and through one more of each kind in
-which a long outage precedes the promotion. With an asynchronous standby, their logs need not name a
-job that runs again after its handler has returned, because the standby may lack its ack.
+The production workers run through these failovers, and through one more of each kind in which a
+long outage precedes the promotion. With an asynchronous standby, their logs need not name a job
+that runs again after its handler has returned, because the standby may lack its ack.
 """
 
 from collections import Counter
@@ -25,10 +25,21 @@ from lab.environment import describe, private_server
 from lab.production import with_production
 from lab.records import Outcome
 
-COUNTERS = ("synchronous: jobs whose",)
+SUMMARY = """
+A synchronous standby must lose nothing: it had {synchronous: jobs committed} jobs and
+{synchronous: failovers} failovers. An asynchronous standby loses the commits that it has not
+received. In {asynchronous: failovers} failovers, usually with lag, it lost
+{asynchronous: committed jobs lost} of {asynchronous: jobs committed} jobs, and
+{asynchronous: committed acks lost} acks. Neither may issue a job id or a token twice. Workers
+resumed within {seconds until all workers resumed, maximum} s.
+"""
+MAY_BE_ZERO = (
+    "synchronous: jobs whose commit got no response",
+    "asynchronous: committed acks lost",
+    "asynchronous: jobs run again",
+)
 DELAYS = True
 PROMISES = (1, 2, 4, 9, 10)
-TRIALS = "synchronous: jobs committed"
 CLAIM_PATHS = ("plain",)
 
 
@@ -57,6 +68,7 @@ def run(options):
         "asynchronous: failovers": options.times,
         "asynchronous: jobs committed": len(lossy.ledger.committed),
         **{f"asynchronous: {name}": count for name, count in lossy.losses.items()},
+        "jobs rolled back": sum(len(one.ledger.rolled_back) for one in runs),
         "seconds until all workers resumed, median": round(median_high(recovery_times), 1),
         "seconds until all workers resumed, maximum": round(max(recovery_times), 1),
     }

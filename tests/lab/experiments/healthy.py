@@ -1,10 +1,10 @@
 """Runs a healthy system through bursts, rollouts and an upgrade, and expects no warning.
 
-Three `pgq worker` programs with the options of the [production guide](howto/production.md) run
-tasks that always succeed: in threads, in child processes and as coroutines. They begin with the
-package and the schema of the previous release. The experiment then follows the
-[upgrade guide](howto/upgrade.md): it rolls out the current package, and migrates the schema. It
-ends with a second rollout, and a pause in which the workers close their surplus connections.
+Three `pgq worker` programs with the options of the production guide run tasks that always succeed:
+in threads, in child processes and as coroutines. They begin with the package and the schema of the
+previous release. The experiment then follows the upgrade guide: it rolls out the current package,
+and migrates the schema. It ends with a second rollout, and a pause in which the workers close their
+surplus connections.
 
 A producer enqueues five jobs a second throughout. Two bursts follow each step. In each, eight
 producers commit single jobs as fast as they can for four seconds. The jobs of the second burst have
@@ -37,6 +37,10 @@ from lab.environment import describe, private_server
 from lab.records import Outcome
 from support.postgres.servers import ROOT, wait_until
 
+SUMMARY = """
+{jobs} jobs must succeed in one attempt. Neither the workers' logs nor any of {calls of `doctor`}
+calls of `doctor` may warn.
+"""
 DELAYS = True
 PRODUCERS = 8
 BURST_SECONDS = 4

@@ -20,12 +20,16 @@ from itertools import cycle, islice
 from harness import claim_paths
 from harness.load import order, order_faults, stress, stress_faults
 from lab.environment import describe, installed_database, open_server
-from lab.records import Outcome
+from lab.records import Outcome, unexamined
 
-COUNTERS = ("leases", "dependents", "dead letters", "cancelled jobs")
+SUMMARY = """
+{jobs} jobs must keep their order, limits and dependencies, while {sessions killed} sessions are
+killed or cancelled. Deadlocks are not violations: a producer that adds children to several running
+jobs can deadlock with a batch ack of those jobs.
+"""
+MAY_BE_ZERO = ("deadlocks", "dependents restored", "cancelled jobs restored")
 MINUTES = 10
 PROMISES = (1, 2, 3, 4, 7, 11, 12, 13, 14)
-TRIALS = "jobs"
 CLAIM_PATHS = (
     "plain",
     "plain with dependencies",
@@ -40,6 +44,8 @@ CLAIM_PATHS = (
 KINDS = {"plain": (stress.Stress, stress.Plan), "order": (order.Order, order.Plan)}
 MIN_RUNS = 2 * len(KINDS)
 """The runs that check order must use both values of `group_order`."""
+ENOUGH_RUNS = 20
+"""A plan may lack a fault, so a short experiment continues while a check has examined nothing."""
 FAULTS = {
     **{name: ("plain", changes) for name, changes in stress_faults.FAULTS.items()},
     **{name: ("order", changes) for name, (_, changes) in order_faults.FAULTS.items()},
@@ -83,10 +89,15 @@ def run(options):
             counts, violations, run_leases = run_once(server, kind, seed, options.seconds, faults)
             figures.update(counts, runs=1)
             leases += run_leases
-            is_over = figures["runs"] >= MIN_RUNS and time.monotonic() > deadline
+            needed = ENOUGH_RUNS if unexamined(figures, MAY_BE_ZERO) else MIN_RUNS
+            is_over = figures["runs"] >= needed and time.monotonic() > deadline
             if violations.total() or is_over:
                 break
         labelled = {label: violations[name] for name, label in LABELS.items()}
+        if is_partial(options):
+            # Some checks have examined nothing, so only those that found a violation are reported.
+            figures = {label: figures[label] for label in ("runs", "jobs", "leases")}
+            labelled = {label: count for label, count in labelled.items() if count}
         return Outcome(describe(server), dict(figures), labelled, leases=leases)
 
 

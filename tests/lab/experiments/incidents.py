@@ -73,7 +73,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from lab.environment import describe, open_server, server_programs
-from lab.records import Outcome
+from lab.records import Figures, Outcome
 from lab.week.embedded import EMBEDDED
 from lab.week.floods import FLOODS
 from lab.week.incidents import INCIDENTS
@@ -87,6 +87,11 @@ from support.install.releases import tree
 from support.postgres.servers import ROOT, install
 from support.postgres.tls_server import tls_server
 
+SUMMARY = """
+The run staged {incidents} incidents in {set-ups} set-ups: outages, jobs that hang or crash,
+deployments, rollbacks, floods and changed passwords. Each must end as the manual says. Retry delays
+and timeouts are shortened.
+"""
 STAGED = INCIDENTS | KILLS | SCHEDULES | RELEASES | FLOODS | PASSWORDS | EMBEDDED
 WITH_TLS = (*PASSWORDS, "changed password")
 STAGES_AT_A_TIME = 4
@@ -98,6 +103,11 @@ def add_options(add):
     add("--incidents", nargs="+", choices=STAGED, metavar="NAME", help="such as history")
 
 
+def derived_figures(figures: Figures) -> Figures:
+    staged = sum(int(str(passed).split(" of ")[1]) for passed in figures.values())
+    return {"incidents": staged, "set-ups": len(figures)}
+
+
 def run(options):
     setups = read_setups(tree(options.manual) if options.manual else ROOT)
     chosen = options.incidents or STAGED
@@ -106,6 +116,8 @@ def run(options):
         for name in options.pages or setups
     }
     trials = [(name, one) for name, incidents in pages.items() for one in incidents]
+    if not trials:
+        raise SystemExit("none of these pages has any of these incidents")
     setting_up = threading.Lock()
 
     @contextmanager
@@ -138,6 +150,7 @@ def run(options):
         figures = {
             name: f"{sum(results[name, one] for one in incidents)} of {len(incidents)}"
             for name, incidents in pages.items()
+            if incidents
         }
         failed = [": ".join(trial) for trial in trials if not results[trial]]
         return Outcome(describe(server), figures, {"incidents failed": len(failed)}, failed)

@@ -3,12 +3,6 @@
 The workload combines batches, priorities, delays, groups, trees, dedup windows, retries and a
 schedule, at the rate that the consumers sustain. The experiment kills sessions and crashes the
 server. During the middle third, a session holds a snapshot, so vacuum cannot remove dead rows.
-
-![Throughput and table size over time](mixed.png)
-
-The grey band marks the snapshot, and the vertical lines mark the crashes. The tables grow
-throughout, because history stays on disk until the end of the day. This experiment checks the
-jobs, and not whether sizes level off.
 """
 
 from matplotlib.figure import Figure
@@ -18,10 +12,13 @@ from harness.load.mixed import MixedLoad
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 
-COUNTERS = ("scheduled runs",)
+SUMMARY = """
+None of {jobs} jobs may be lost or take effect twice. The tables grow throughout, because history
+stays on disk until the end of the day. In the plot, the grey band marks the snapshot, and a
+vertical line marks a crash.
+"""
 MINUTES = 5
 PROMISES = (1, 4, 5, 9)
-TRIALS = "jobs"
 CLAIM_PATHS = ("plain", "groups with several slots", "plain with dependencies")
 
 
@@ -38,6 +35,7 @@ def run(options):
         "jobs": totals.jobs,
         "scheduled runs": totals.unrecorded,
         "sessions killed or cancelled": load.killer.kills,
+        "snapshots held": load.snapshots,
         "server crashes": len(load.crash_times),
         "jobs per second, first tenth": round(rate(samples[0], samples[tenth])),
         "jobs per second, last tenth": round(rate(samples[-1 - tenth], samples[-1])),

@@ -1,7 +1,7 @@
 """Verifies the Promela models with Spin.
 
-Spin explores every interleaving of small [models](explanation/model.md) of the engine. Each
-safeguard in a model is then removed in turn, and Spin must find a violation without it.
+Spin explores every interleaving of small models of the engine. Each safeguard in a model is then
+removed in turn, and Spin must find a violation without it.
 """
 
 import subprocess
@@ -9,6 +9,10 @@ import subprocess
 from harness.oracles.spin import MODELS, cases, missing, search
 from lab.records import Outcome
 
+SUMMARY = """
+Spin explored all {states explored} states of {models} small [models](explanation/model.md) of the
+engine. It must also notice the removal of each of {safeguards removed, one at a time} safeguards.
+"""
 PROMISES = (1, 3, 4, 5, 6, 12)
 
 

@@ -3,7 +3,7 @@
 Each mutant changes one place that a pattern finds in the source: a lock, a lease condition, a clock
 reading, the boundary of a limit, a required call or a privilege. The SQL tests, the race tests and
 the random histories then run until one fails. A mutant that survives reveals a missing test, unless
-it is listed as [equivalent](../tests/harness/mutation/equivalent.py) to the original.
+it is listed in harness/mutation/equivalent.py.
 
 With `--sample`, the seed selects that number of mutants, and the others are not tested.
 """
@@ -22,6 +22,11 @@ from support.fixtures import dbname_of
 from support.postgres.servers import ROOT
 from support.schema import pgtap
 
+SUMMARY = """
+The run selected {mutants selected} mutants. A test must detect each, except {equivalent mutants}
+that are equivalent to the original.
+"""
+MAY_BE_ZERO = ("equivalent mutants",)
 KILLERS = ROOT / "tests" / "lab" / "killers.json"
 """The test that last detected each mutant. Trying it first shortens a run by hours.
 
@@ -52,6 +57,7 @@ def run(options):
     total = Counter(mutant.kind for mutant in tested)
     figures = {
         "mutants selected": f"{len(selected):,} of {len(existing):,}",
+        "mutants tested": len(tested),
         "equivalent mutants": len(selected) - len(tested),
         **{f"detected: {about(k)}": f"{detected[k]} of {total[k]}" for k in KINDS if total[k]},
     }

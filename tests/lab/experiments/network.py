@@ -4,8 +4,8 @@ A proxy closes connections, delays traffic, and drops requests or responses, inc
 commit. Producers resend each enqueue, with a dedup key and a window, until they receive a response.
 Consumers hold 2-second leases and ack each batch in the same transaction as its effects.
 
-The [production workers](#workers) connect through the same proxy. Afterwards, they meet two long
-outages: the proxy closes and refuses all connections, and then it silently drops all traffic.
+The production workers connect through the same proxy. Afterwards, they meet two long outages: the
+proxy closes and refuses all connections, and then it silently drops all traffic.
 """
 
 from functools import partial
@@ -21,10 +21,12 @@ from lab.records import Outcome
 from support.fixtures import dbname_of
 from support.postgres.proxy import Proxy
 
-COUNTERS = ("enqueues resent",)
+SUMMARY = """
+Through {network faults} faults, producers resent {enqueues resent} enqueues with a dedup key. Each
+of {jobs} jobs must take effect exactly once.
+"""
 MINUTES = 3
 PROMISES = (1, 9, 11)
-TRIALS = "jobs"
 CLAIM_PATHS = ("plain",)
 
 

@@ -12,9 +12,8 @@ pool. Steps, batches and the application's own connections also use `SET TRANSAC
 
 The experiment compares states, attempts, results, progress, errors, steps, written rows, log
 records and the workers' reports. Of a traceback, it compares the first line and the scenario's
-frames. It also checks the values that each scenario expects. Workers may differ only in
-[how they stop a handler](howto/workers.md#cancelled-jobs), in their number of lifespans, and in
-the cleanup that a killed child omits.
+frames. It also checks the values that each scenario expects. Workers may differ only in how they
+stop a handler, in their number of lifespans, and in the cleanup that a killed child omits.
 """
 
 from concurrent.futures import ThreadPoolExecutor
@@ -28,6 +27,11 @@ from lab.environment import describe, open_server
 from lab.records import Outcome
 from support.postgres.servers import install
 
+SUMMARY = """
+In {scenarios} scenarios with {cases, each run in four workers} cases, workers may differ only in
+[how they stop a handler](howto/workers.md#cancelled-jobs), in their number of lifespans, and in the
+cleanup that a killed child omits.
+"""
 COMPARISONS_AT_A_TIME = 2
 
 

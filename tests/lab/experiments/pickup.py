@@ -15,11 +15,11 @@ off, so that other programs' disk writes do not determine the waits.
 | Delayed jobs | Are ready. Ten jobs a second arrive with a delay of 45 seconds |
 | Eight workers | Arrive at random times, five a second on average, in a queue with eight workers |
 | Queue created again | Arrive after the queue of a running worker is dropped and created again |
-| Soak's jobs | Arrive and fail as in the [soak](#soak). Others are committed after 2.5 to 5 s |
+| Soak's jobs | Arrive and fail as in the soak. Others are committed after 2.5 to 5 s |
 
 | Jobs | Limit of the extra wait | Reason |
 |---|---|---|
-| With a late commit | 2 s | They start [about a second](howto/transactions.md) after the commit |
+| With a late commit | 2 s | They start about a second after the commit |
 | All others | 2 s, and 0.5 s at the 99th percentile | A notification announces them |
 
 Each series except that of the first jobs in a queue created again needs 100 measured jobs, so a
@@ -38,6 +38,14 @@ from harness.load.pickup_patterns import PATTERNS, Series
 from lab.environment import describe, installed_databases, private_server
 from lab.records import Outcome
 
+SUMMARY = """
+Each pattern of traffic has a limit. With eight workers, the 99th percentile of
+{eight workers: jobs measured} jobs was {eight workers: 99th percentile}. For
+{soak's jobs, late commit: jobs measured} jobs whose
+[transaction stayed open](howto/transactions.md) for seconds, it was
+{soak's jobs, late commit: 99th percentile}.
+"""
+ALONE = True
 DELAYS = True
 MINUTES = 2
 

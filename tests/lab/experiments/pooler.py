@@ -1,8 +1,8 @@
 """Runs workers, and the client and SQL tests, through PgBouncer in transaction mode.
 
-The [production workers](#workers) share 20 server connections, and listen on direct ones. The
-experiment kills and restarts PgBouncer ten times. Three long outages follow: PgBouncer is down, it
-is paused, and the server behind it is down.
+The production workers share 20 server connections, and listen on direct ones. The experiment kills
+and restarts PgBouncer ten times. Three long outages follow: PgBouncer is down, it is paused, and
+the server behind it is down.
 
 The tests have two server connections. Two tests that depend on session state are excluded.
 """
@@ -19,6 +19,10 @@ from support.fixtures import dbname_of
 from support.postgres.pgbouncer import NEED_SESSION_STATE, PROGRAM, Pgbouncer
 from support.postgres.servers import ROOT
 
+SUMMARY = """
+{production workers: jobs} jobs ran while PgBouncer was killed and paused; the workers listened on
+direct connections. The {tests} tests exclude those that depend on session state.
+"""
 RESTARTS = 10
 
 

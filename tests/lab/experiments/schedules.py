@@ -10,7 +10,11 @@ from harness.oracles.schedule_simulation import ScheduleSimulation, plans
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
-COUNTERS = ("sweeps rolled", "sessions")
+SUMMARY = """
+Each of {ticks expected} ticks of {schedules} schedules must create exactly one job, although the
+clock is set back {times the clock was set back} times.
+"""
+EVENTS = ("sessions", "sweeps rolled back", "times the clock was set back")
 
 
 def add_options(add):
@@ -28,7 +32,7 @@ def run(options):
             "days": options.days,
             "ticks expected": len(ledger.expected),
             "jobs created": ledger.made.total(),
-            **ledger.events,
+            **{name: ledger.events[name] for name in EVENTS},
         }
         violations = {f"ticks {name}": len(ticks) for name, ticks in ledger.faults.items()}
         details = [f"{name}: {ticks[:10]}" for name, ticks in ledger.faults.items()]

@@ -22,10 +22,11 @@ from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.fixtures import dbname_of
 
-COUNTERS = ("distinct pairs",)
+SUMMARY = """
+The result of each of {calls} calls, and the state after it, must match the model.
+"""
 MINUTES = 5
 PROMISES = (1, 2, 3, 4, 5, 6, 7, 10)
-TRIALS = "calls"
 CLAIM_PATHS = tuple(claim_paths.PATHS)
 
 

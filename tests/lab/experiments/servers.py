@@ -3,13 +3,14 @@
 Each server has two processes and six concurrent visitors. Two added views enqueue a job and wait
 for its result, one on the framework's connection and one on a client's own. Each application runs
 with a call on import and with an open psycopg pool. Django also runs with that call and its `pool`
-option, and always serves the dashboard too. It [cannot run](howto/django-deploy.md#web-servers) if
-gevent patches after its import. The table counts the requests that got their own job and result. A
-plain `make lab` skips the experiment until you run `.venv/bin/pip install uwsgi`.
+option, and always serves the dashboard too. It cannot run if gevent patches after its import. The
+record counts the requests that got their own job and result. A plain `make lab` skips the
+experiment until you run `.venv/bin/pip install uwsgi`.
 """
 
 import json
 import random
+import re
 import subprocess
 import tempfile
 from collections import Counter, defaultdict
@@ -24,11 +25,16 @@ import psycopg
 
 from lab.environment import describe, installed_database, open_server
 from lab.hosting import applications, web_servers
-from lab.records import Outcome
+from lab.records import Figures, Outcome
 from support.pages import queue_is_empty
 from support.postgres.servers import wait_until
 from support.worker.resources import WAIT_TIMEOUT
 
+SUMMARY = """
+Each of {requests} requests in {configurations} configurations must get its own job and result. The
+versions were {versions}. Django [cannot run](howto/django-deploy.md#web-servers) if gevent patches
+after its import.
+"""
 VISITORS = 6
 ROUNDS = 2
 MAX_ROUNDS = 20
@@ -71,6 +77,12 @@ def run(options):
         for web_server, counts in correct.items()
     }
     return Outcome(described, figures, {label: totals[label] for label in VIOLATIONS}, details)
+
+
+def derived_figures(figures: Figures) -> Figures:
+    counts = [str(value) for label, value in figures.items() if label != "versions"]
+    requests = sum(map(int, re.findall(r"\d+", " ".join(counts))))
+    return {"configurations": len(counts), "requests": requests}
 
 
 def run_site(server, write, options):

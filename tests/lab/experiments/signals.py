@@ -10,7 +10,7 @@ every 250 jobs, the experiment kills a worker or crashes the server.
 Each step records its input and a random result in its own transaction, and each sender records its
 signal in the same way. The checks compare these records after the last job has ended.
 
-The [production workers](#workers) run through the server's crashes, and through one long outage.
+The production workers run through the server's crashes, and through one long outage.
 """
 
 import tempfile
@@ -20,14 +20,16 @@ from pathlib import Path
 
 from harness import claim_paths
 from harness.load import attempts, signal_ledger
-from harness.load.signals import Signals
+from harness.load.signals import FAULTS, Signals
 from lab.environment import describe, installed_database, private_server
 from lab.production import production_workers, with_production
 from lab.records import Outcome
 
-COUNTERS = ("step effects", "signals", "second signals")
+SUMMARY = """
+{jobs} jobs ran through {fault: worker killed} kills of workers. Each of their {step effects} steps
+must commit once, and no signal may be lost.
+"""
 PROMISES = (16, 17, 18)
-TRIALS = "jobs"
 CLAIM_PATHS = ("plain",)
 
 
@@ -53,13 +55,16 @@ def run(options: Namespace) -> Outcome:
         )
         violations = {label: len(rows) for label, rows in found.items()}
         details = [f"{label}: {row}" for label, rows in found.items() for row in rows[:5]]
-        unnamed = attempts.LogAudit(Path(logs), signals.workers).unnamed()
-        details += unnamed
+        audit = attempts.LogAudit(Path(logs), signals.workers)
+        # Only the last workers were never killed, and they may have started after the last crash.
+        if compared := len(audit.stopped + audit.repeated):
+            figures["attempts compared with the log"] = compared
+            violations[attempts.UNNAMED] = len(audit.unnamed())
+            details += audit.unnamed()
         outcome = Outcome(
             describe(private.server),
-            {**{f"fault: {name}": count for name, count in signals.faults.items()}, **figures},
-            violations
-            | {"workers that failed": len(signals.failed_workers), attempts.UNNAMED: len(unnamed)},
+            {f"fault: {name}": signals.faults[name] for name in FAULTS} | figures,
+            violations | {"workers that failed": len(signals.failed_workers)},
             details + [worker.describe() for worker in {*signals.failed_workers, *signals.workers}],
             leases=claim_paths.leases(dsn),
         )

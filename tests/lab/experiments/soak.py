@@ -1,12 +1,12 @@
-"""Runs workers at a fixed rate, and checks that sizes, memory and latency level off.
+"""Runs workers at a fixed rate, and compares the rise of sizes, memory and latency with limits.
 
 A producer enqueues 20 typed tasks a second, in one transaction. Three `pgq worker` programs run
-them with the roles and options of the [production guide](howto/production.md). Two run throughout,
-one with threads and one with four child processes. The third, also with children, runs for 20
-seconds every two minutes, and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1%
-let a lease expire. Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at
-`max_crashes`. After the last sample, 12 more jobs exceed their timeout once. The logs of the two
-permanent workers must [name each stopped or repeated attempt](#workers).
+them with the roles and options of the production guide. Two run throughout, one with threads and
+one with four child processes. The third, also with children, runs for 20 seconds every two minutes,
+and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1% let a lease expire.
+Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at `max_crashes`.
+After the last sample, 12 more jobs exceed their timeout once. The logs of the two permanent workers
+must name each stopped or repeated attempt.
 
 The queue's clock advances a day in each minute, so the longest retention, 7 days, passes eight
 times in an hour. Unlike in the guide, `keep_dead` is 7 days, a lease lasts 15 real seconds, and
@@ -14,9 +14,9 @@ workers sweep every 20 real seconds. Autovacuum has its defaults and runs in rea
 has no groups, dedup keys, trees or steps, so their tables stay empty.
 
 The latencies are not a benchmark. On the fast clock, claims run maintenance more often, and each
-transaction of the producer [commits late](explanation/engine.md#producers-that-commit-late), so
-some jobs wait about a second. Unless the run simulates delays, `synchronous_commit` is off, so that
-other programs' disk writes do not determine the latencies.
+transaction of the producer commits late, so some jobs wait about a second. Unless the run simulates
+delays, `synchronous_commit` is off, so that other programs' disk writes do not determine the
+latencies.
 
 The producer's transaction also notifies a plain LISTEN loop. A job's *extra wait* is the start of
 its first attempt minus the time at which that loop received the notification. It has no limit here,
@@ -30,16 +30,15 @@ it rises by no more than this from the middle third of the run to the last:
 | Size of each table and each index | Maximum | 25% plus 64 kB |
 | Rows of each table | Maximum | 20% plus 100 rows |
 | Private memory of each permanent worker, and of the largest child | Maximum | 2 MB |
-| Median and 95th percentile of the time from enqueue to start | Lower quartile | 50% plus 5 ms |
+| Median and 95th percentile of the time from enqueue to start | Lower quartile | 45% |
 
 A figure that grows steadily from zero rises by 50%. A run much shorter than an hour fails, because
-the tables are still filling. The limit on memory applies to each process.
+the tables are still filling. The limit on memory applies to each process. A machine that loses a
+quarter of its speed raises the latencies by 33%, which their limit allows. Run nothing else on it.
 
 The workers run with glibc's `MALLOC_MMAP_THRESHOLD_` at 1 MB. Without it, a threaded worker grows
 in occasional steps of 2 MB: Python reallocates its table of interned strings, and glibc keeps the
 freed table in the arena of the thread that allocated it.
-
-![Sizes, rows, memory and latency over time](soak.png)
 """
 
 import re
@@ -58,17 +57,20 @@ from harness.load.control_loop import summarize
 from harness.load.soak import CLOCK_SPEED, Soak
 from harness.load.soak_app import DYING
 from lab.environment import describe, installed_database, private_server
-from lab.records import Outcome
+from lab.records import Figures, Outcome
 from support.postgres.servers import ROOT
 
-COUNTERS = (
-    "attempts that",
-    "leases left",
-    "jobs that died",
-    "scheduled runs",
-    "most worker",
-    "tables and",
-)
+SUMMARY = """
+{jobs} jobs ran in {days on the queue's clock} days of an accelerated clock, without groups, dedup
+keys, trees or steps. In the middle and the last third of the run, the tables took
+{all tables, middle and last third}, and a threaded worker
+{memory (threads), middle and last third}. The latency's median was
+{latency (median), middle and last third}, and its 95th percentile
+{latency (95th percentile), middle and last third}. The machine's median load average was
+{median load average of the machine}. The workers set glibc's `MALLOC_MMAP_THRESHOLD_` to 1 MB;
+without it, a threaded worker grows in occasional steps of 2 MB.
+"""
+ALONE = True
 DELAYS = True
 MINUTES = 60
 PROMISES = (1, 5)
@@ -86,6 +88,9 @@ class Measure(NamedTuple):
     factor: float
     margin: float
 
+    def allows(self, middle: float, last: float) -> bool:
+        return last <= middle * self.factor + self.margin
+
 
 def lower_quartile(values):
     """Other load on the machine delays some samples, but a slower queue delays them all."""
@@ -97,7 +102,7 @@ MEASURES = {
     "indexes": Measure("index sizes", "MB", 1e6, max, 1.25, 64 * 1024),
     "rows": Measure("row counts", "rows", 1, max, 1.2, 100),
     "memory": Measure("memory sizes of workers", "MB", 1e6, max, 1, 2e6),
-    "latency": Measure("latencies", "ms", 1e-3, lower_quartile, 1.5, 0.005),
+    "latency": Measure("latencies", "ms", 1e-3, lower_quartile, 1.45, 0),
 }
 
 
@@ -118,10 +123,7 @@ def run(options):
         server = describe(private.server)
     audit = soak.log_audit()
     details = audit.unnamed()
-    violations = job_violations(soak) | {
-        attempts.UNNAMED: len(details),
-        "runs in which no handler was stopped": int(not audit.stopped),
-    }
+    violations = job_violations(soak) | {attempts.UNNAMED: len(details)}
     for kind, measure in MEASURES.items():
         rises = rising(soak.samples, kind)
         violations[f"{measure.title} that did not level off"] = len(rises)
@@ -197,9 +199,18 @@ def rising(samples, kind):
     """Describes, by name, the figures of a kind that do not level off."""
     measure, found = MEASURES[kind], {}
     for name, values in series(samples, kind).items():
-        middle, last = thirds(values, measure)
-        if last > middle * measure.factor + measure.margin:
+        if not measure.allows(*thirds(values, measure)):
             found[name] = format_thirds(values, measure)
+    return found
+
+
+def exceeded_limits(figures: Figures) -> list[str]:
+    measure, found = MEASURES["latency"], []
+    for name in ("median", "95th percentile"):
+        middle, _, last, _ = str(figures[f"latency ({name}), middle and last third"]).split()
+        if not measure.allows(float(middle) * measure.per_unit, float(last) * measure.per_unit):
+            rise, limit = float(last) / float(middle) - 1, measure.factor - 1
+            found.append(f"the {name} of the latency rose by {rise:.0%} (limit: {limit:.0%})")
     return found
 
 

@@ -28,10 +28,12 @@ from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 from support.postgres.private_server import Node
 
-COUNTERS = ("attempts that", "pauses", "resumes", "changes of", "jobs postponed")
+SUMMARY = """
+{attempts started} attempts in {groups} groups must respect {pauses} pauses and {changes of limits}
+changes of limits.
+"""
 MINUTES = 2
 PROMISES = (12, 15)
-TRIALS = "attempts started"
 CLAIM_PATHS = ("group limits", "round robin", "group batch", "pop")
 
 QUEUES = list(product(("fifo", "round_robin"), (1, 3, UNLIMITED)))

@@ -18,10 +18,16 @@ from pathlib import Path
 
 from lab.environment import PytestRun, open_server
 from lab.experiments import histories, sequences
-from lab.records import Outcome
+from lab.records import Figures, Outcome, unexamined
 from support.install.restore import move
 from support.postgres.servers import ROOT, Choice
 
+SUMMARY = """
+Each version runs the SQL and installation tests and random workloads, not the whole suite. On
+{oldest}, those were {size}. A queue must also keep working after each of {restores} restores into a
+later version.
+"""
+RESTORES = "restores into a later version"
 MAJORS = [15, 16, 17, 18]
 DEBIAN = Path("/usr/lib/postgresql")
 CONDA = ROOT / ".venv" / "postgresql"
@@ -47,17 +53,24 @@ def run(options):
     for version, bindir in builds.items():
         outcome = check_version(bindir, options)
         figures[version] = ", ".join(f"{n:,} {label}" for label, n in outcome.figures.items())
+        figures |= {f"{version}: {label}": 0 for label in unexamined(outcome.figures)}
         violations.update(outcome.violations)
         if any(outcome.violations.values()):
             details += [outcome.server, *outcome.details]
     pairs = list(combinations(builds.values(), 2))
     failures = [failure for old, new in pairs if (failure := check_restore(old, new))]
-    figures["restores into a later version"] = len(pairs)
-    violations["restores that failed"] = len(failures)
+    if pairs:
+        figures[RESTORES] = len(pairs)
+        violations["restores that failed"] = len(failures)
     if absent := set(options.majors) - set(map(major_of, builds.values())):
         figures["versions not tested"] = ", ".join(map(str, sorted(absent)))
     server = f"PostgreSQL {', '.join(builds)}, fsync off"
     return Outcome(server, figures, dict(violations), details + failures)
+
+
+def derived_figures(figures: Figures) -> Figures:
+    oldest, size = next(iter(figures.items()))
+    return {"oldest": oldest, "size": size, "restores": figures.get(RESTORES, 0)}
 
 
 def find_builds(majors):

@@ -3,8 +3,7 @@
 The scenarios follow the Python tutorial, and run both workers, the command line, `manage.py pgq`,
 the dashboard, the FastAPI application of the guide and the pytest plugin. The asynchronous ones use
 the default event loop of Windows, except the FastAPI application, whose SQLAlchemy engine needs a
-selector event loop. The server runs on Linux. Wine implements the Windows API, but is not Windows,
-and the programs have pipes instead of a console.
+selector event loop.
 
 The experiment needs `wine`, `micromamba` and GNU `ld` on x86-64, and a plain `make lab` skips it
 without them. It downloads Python from conda-forge, and keeps it in `pgq_sql/windows` below the
@@ -17,6 +16,12 @@ import subprocess
 from lab.environment import PytestRun
 from lab.records import Outcome
 from lab.windows import wine
+
+SUMMARY = """
+{scenarios} scenarios ran on Python {Python} and Wine {Wine}, with the server on Linux. They cover
+both workers, the command line, Django, FastAPI, the dashboard and the pytest plugin. Wine is not
+Windows, and the programs had pipes instead of a console.
+"""
 
 
 def missing_programs():

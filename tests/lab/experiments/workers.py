@@ -1,10 +1,9 @@
 """Kills and suspends workers and restarts the server.
 
-Threaded workers, asyncio workers, workers with the [production guide's](howto/production.md)
-command and minimal workers without heartbeats share the jobs while producers enqueue. The
-experiment kills workers, suspends them until their leases expire, terminates sessions, and restarts
-the server with and without a checkpoint. After the last fault, every worker must resume and every
-job must finish.
+Threaded workers, asyncio workers, workers with the production guide's command and minimal workers
+without heartbeats share the jobs while producers enqueue. The experiment kills workers, suspends
+them until their leases expire, terminates sessions, and restarts the server with and without a
+checkpoint. After the last fault, every worker must resume and every job must finish.
 
 A job's effect is a row that its handler inserts. Effects and jobs differ in number, because some
 jobs are dead-lettered on purpose, and an effect outside the transaction of the ack can be repeated.
@@ -12,13 +11,7 @@ jobs are dead-lettered on purpose, and an effect outside the transaction of the 
 Handlers also record the start and end of each attempt in a file. A worker that is never killed must
 name the job in a warning or error for each attempt that it stopped, or that had to be repeated.
 
-This experiment and several others apply that check to three *production workers*, which have their
-own database on the same server. One runs the guide's command, with four child processes. The others
-omit `--processes`, and use threads and coroutines. Their jobs have 2-second leases and quick
-retries, and 2% exceed their timeout once. In a *long outage*, each worker holds two more jobs. The
-lease of one expires, and the experiment fails unless that stops a child and a coroutine. The other
-has a 60-second lease, and must run only once if the outage ends within 30 seconds. Here, the long
-outages are a restart of the server and a suspension of the three workers.
+The long outages of the production workers are a restart of the server and their own suspension.
 """
 
 import tempfile
@@ -31,10 +24,13 @@ from lab.environment import describe, installed_database, private_server
 from lab.production import production_workers, with_production
 from lab.records import Outcome
 
-COUNTERS = ("sessions terminated", "job effects", "settlements")
+SUMMARY = """
+{jobs} jobs ran through {fault: worker killed} kills, {fault: worker suspended} suspensions, and
+{fault: fast restart} fast and {fault: immediate restart} immediate restarts. Every job must finish,
+and no lost lease may settle one. An effect outside the transaction of the ack can be repeated.
+"""
 MINUTES = 5
 PROMISES = (1, 2, 4, 5, 9)
-TRIALS = "jobs"
 CLAIM_PATHS = ("plain", "queue list")
 
 

@@ -28,7 +28,7 @@ def run_until_stalled(stage, kind):
 
 def outage(kind, stage):
     begin(stage, kind)
-    stage.until(lambda: stage.skipped >= 600 or stage.is_empty())
+    assert stage.until(lambda: stage.skipped >= 600 or stage.is_empty()), stage.output()
     stage.repair()
     return stage.until(stage.is_empty) and stage.count(f"done_{kind}") == 1
 
@@ -48,7 +48,7 @@ def endless_hang(stage):
 
 def crashing_job(stage):
     worker = begin(stage, "crash")
-    stage.until(lambda: not worker.is_alive() or stage.count("start_crash") > 2, 60)
+    assert stage.until(lambda: not worker.is_alive() or stage.count("start_crash") > 2, 60)
     if worker.is_alive():
         return not stage.is_empty()  # only its child processes die, and the job is retried
     for _ in range(5):

@@ -2,17 +2,33 @@
 
 import re
 import subprocess
+import sys
 from argparse import Namespace
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
 from harness import claim_paths
 from harness.load.pickup_patterns import Series
-from lab import page, promises, records
+from lab import other_load, page, promises, records
 from lab.__main__ import main, runnable_experiments
 from lab.experiments import EXPERIMENTS, crashes, mutants, pickup, soak
 from support.guards import assert_lists
+
+
+@pytest.fixture
+def replay(monkeypatch, tmp_path):
+    """Makes an experiment return its recorded figures with changes, and save to `tmp_path`."""
+
+    def prepare(name, changes=None, violations=None):
+        figures = records.Record.load(name).figures | (changes or {})
+        outcome = records.Outcome("a server", figures, violations or {}, leases=Counter(plain=1))
+        monkeypatch.setattr(EXPERIMENTS[name], "run", lambda _: outcome)
+        monkeypatch.setattr(records, "RESULTS", tmp_path)
+        monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+
+    return prepare
 
 
 def test_the_page_is_current():
@@ -30,18 +46,60 @@ def test_the_page_has_evidence_for_every_promise():
     ("arguments", "lost", "saved"),
     [([], 0, True), ([], 1, False), (["--no-save"], 0, False), (["--times", "1"], 0, False)],
 )
-def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, lost, saved):
-    outcome = records.Outcome(
-        "a server", {"jobs committed": 300}, {"jobs lost": lost}, leases=Counter(plain=300)
-    )
-    monkeypatch.setattr(crashes, "run", lambda _: outcome)
-    monkeypatch.setattr(records, "RESULTS", tmp_path)
-    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+def test_only_a_passing_standard_run_is_saved(replay, tmp_path, arguments, lost, saved):
+    replay("crashes", violations={"jobs lost": lost})
 
     assert main(["crashes", "--seed", "7", *arguments]) == lost
 
     written = {path.name for path in tmp_path.iterdir()}
     assert written == ({"crashes.json", "page.md"} if saved else set())
+
+
+@pytest.mark.parametrize(
+    ("name", "label", "fails"),
+    [
+        ("cluster", "production workers: jobs whose lease outlasted an outage", True),
+        ("workers", "fault: worker suspended", True),
+        ("windows", "scenarios", True),
+        ("mutants", "equivalent mutants", False),
+    ],
+)
+def test_a_check_that_examined_nothing_fails(replay, capsys, name, label, fails):
+    record = records.Record.load(name)
+    replay(name, {label: 0})
+
+    assert main([name]) == fails
+    assert (f'"{label}" is 0' in capsys.readouterr().out) == fails
+    assert (records.Record.load(name) is None) == fails
+    assert ("does not pass" in page.result(replace(record, figures={label: 0}))) == fails
+
+
+@pytest.mark.parametrize(("body", "status"), [("pass", 0), ("pytest.skip()", 1)])
+def test_the_slow_tests_fail_if_all_are_skipped(monkeypatch, tmp_path, body, status):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow")
+    (tmp_path / "test_one.py").write_text(f"import pytest\n@pytest.mark.slow\ndef test(): {body}")
+
+    assert main(["slow", str(tmp_path)]) == status
+
+
+@pytest.mark.parametrize(
+    ("cores", "said"), [(None, []), (0.0, ["ran alone"]), (1.1, ["did not run alone"])]
+)
+def test_the_page_takes_the_other_load_from_the_record(cores, said):
+    section = page.section(replace(records.Record.load("soak"), other_load=cores))
+
+    assert re.findall("ran alone|did not run alone", section) == said
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_the_soak_records_the_other_load(replay, monkeypatch):
+    replay("soak")
+    ticks = iter([Counter(user=0), Counter(user=10**6)])
+    monkeypatch.setattr(other_load, "machine_ticks", lambda: next(ticks))
+
+    assert main(["soak"]) == 0
+    assert "did not run alone" in page.PATH.read_text()
 
 
 def test_the_seed_selects_a_sample_of_the_mutants():
@@ -54,19 +112,15 @@ def test_the_seed_selects_a_sample_of_the_mutants():
         sample(1, size=0)
 
 
-def test_the_record_of_a_sample_names_its_size(monkeypatch, tmp_path):
-    monkeypatch.setattr(mutants, "run", lambda _: records.Outcome("a server", {}, {}))
-    monkeypatch.setattr(records, "RESULTS", tmp_path)
-    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+def test_the_record_of_a_sample_names_its_size(replay):
+    replay("mutants")
 
     assert main(["mutants", "--seed", "7", "--sample", "5"]) == 0
     assert records.Record.load("mutants").command == "make lab ARGS='mutants --seed 7 --sample 5'"
 
 
-def test_a_record_states_the_delays(monkeypatch, tmp_path):
-    monkeypatch.setattr(pickup, "run", lambda _: records.Outcome("a server", {}, {}))
-    monkeypatch.setattr(records, "RESULTS", tmp_path)
-    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+def test_a_record_states_the_delays(replay):
+    replay("pickup")
 
     assert main(["pickup", "--commit-ms", "3", "--round-trip-ms", "0.5"]) == 0
     record = records.Record.load("pickup")
@@ -128,6 +182,25 @@ def test_the_soak_tells_growth_from_filling_and_from_cycles():
     samples = [{"tables": {name: mb * 1e6 for name, mb in day.items()}} for day in days]
 
     assert soak.rising(samples, "tables") == {"leaks": "39.00 and 59.00 MB"}
+
+
+@pytest.mark.parametrize(
+    ("middle", "last", "fails"),
+    [
+        pytest.param(70.66, 107.17, True, id="median of release 0010"),
+        pytest.param(106.73, 164.30, True, id="95th percentile of release 0010"),
+        pytest.param(10, 15.2, True, id="the same rise on a faster machine"),
+        pytest.param(70.66, 70.66 / 0.75, False, id="a machine that loses a quarter of its speed"),
+    ],
+)
+def test_the_soak_limits_the_rise_of_latency(middle, last, fails):
+    samples = [{"latency": {"median": ms / 1000}} for ms in [middle] * 240 + [last] * 120]
+    record = records.Record.load("soak")
+    labels = [label for label in record.figures if label.startswith("latency")]
+    figures = dict.fromkeys(labels, f"{middle} and {last} ms")
+
+    assert bool(soak.rising(samples, "latency")) == fails
+    assert ("latency rose by" in page.result(replace(record, figures=figures))) == fails
 
 
 def test_pickup_applies_the_limits_of_each_series():

@@ -31,6 +31,7 @@ def test_a_restart_and_a_failover(server_programs):
         report = production.finish()
 
         assert not any(report.violations.values()), (report.violations, report.details)
+        assert all(report.figures.values()), report.figures
         # The check notices if any of the workers is silent.
         for worker in production.workers:
             worker.log.write_text("")
