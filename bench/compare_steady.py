@@ -19,12 +19,12 @@ from statistics import median, quantiles
 
 import psycopg
 
+from bench.harness import steady_load
 from bench.harness.baseline import extract_package
 from bench.harness.delays import Delays
 from bench.harness.scenario import Round, shuffled
 from bench.harness.server import Connection, Server
 from bench.harness.task_queues import OURS, TaskLibrary, TaskQueue
-from bench.scenarios import steady
 
 SLICE_SECONDS = {10: 3, 50: 2, 200: 1}
 """The duration of a slice for each rate, in jobs per second."""
@@ -62,17 +62,19 @@ def start(
     )
     monitor = stack.enter_context(psycopg.connect(server.uri, autocommit=True))
     monitor.execute("create extension pg_stat_statements")
-    queue = steady.start(stack, server, library, workers, jobs, steady.WARM_UP_SECONDS)
+    queue = steady_load.start(stack, server, library, workers, jobs, steady_load.WARM_UP_SECONDS)
     return Contender(queue, monitor)
 
 
 def run_slice(contenders: list[Contender], rate: int, first: int) -> Slice:
     """Run the jobs of a slice, with numbers from `first`. The first contender gets each first."""
-    times = steady.random_times(rate * SLICE_SECONDS[rate], SLICE_SECONDS[rate])
+    times = steady_load.random_times(rate * SLICE_SECONDS[rate], SLICE_SECONDS[rate])
 
     def run(place: int, one: Contender) -> Round:
         calls = one.calls()
-        figures = steady.figures_at(rate, one.queue, first, [t + place * OFFSET for t in times])
+        figures = steady_load.figures_at(
+            rate, one.queue, first, [t + place * OFFSET for t in times]
+        )
         return {**figures, f"calls at {rate}": (one.calls() - calls) / len(times)}
 
     with ThreadPoolExecutor(len(contenders)) as pool:
@@ -93,7 +95,7 @@ def run_round(
                 for one in shuffled(libraries)
             ]
         contenders = [each.result() for each in starting]
-        first = steady.FIRST_MEASURED
+        first = steady_load.FIRST_MEASURED
         for rate in rates:
             for _ in range(SLICES):
                 yield rate, run_slice(contenders, rate, first)

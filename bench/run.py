@@ -18,12 +18,12 @@ from bench.harness.contenders import pgmq_file
 from bench.harness.delays import Delays
 from bench.harness.server import ROOT, Server
 from bench.report import page, results, tables
-from bench.scenarios import GROUPS, SCENARIOS, commits, router
+from bench.scenarios import GROUPS, SCENARIOS
 
 QUICK_SCALE = 0.05
 
 
-def environment(server: Server, rounds: int) -> str:
+def environment(server: Server) -> results.Environment:
     """Describe the hardware, the server and the versions."""
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
@@ -32,19 +32,21 @@ def environment(server: Server, rounds: int) -> str:
     versions = {
         "PostgreSQL": settings.pop("server_version"),
         "Python": platform.python_version(),
-        **{name: version(name) for name in ("pgq_sql", "psycopg", "pgqueuer")},
+        **{name: version(name) for name in ("psycopg", "pgqueuer")},
         "pgmq": pgmq_file("VERSION").strip(),
         **{
             name: found for name, found in task_queues.peer_versions().items() if name not in synced
         },
         **({"Node.js": found, **node.PACKAGES} if (found := node.version()) else {}),
     }
-    return (
-        f"Measured on {time.strftime('%Y-%m-%d')} with {len(os.sched_getaffinity(0))} CPUs"
-        f" ({model[1] if model else platform.machine()}) and {memory:.0f} GiB of memory."
-        f" Rounds: {rounds}. Versions: {', '.join(map(' '.join, versions.items()))}."
-        f" Settings: {', '.join(map(' '.join, settings.items()))}."
-    ) + (f" With {server.delays}." if server.delays else "")
+    processor = model[1] if model else platform.machine()
+    return results.Environment(
+        date=time.strftime("%Y-%m-%d"),
+        release=version("pgq_sql"),
+        machine=f"{len(os.sched_getaffinity(0))} CPUs ({processor}) and {memory:.0f} GiB of memory",
+        versions=", ".join(map(" ".join, versions.items())),
+        settings=", ".join(map(" ".join, settings.items())),
+    )
 
 
 def matching(pattern: str) -> list[str]:
@@ -71,21 +73,15 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--long", action="store_true", help="include the scenarios marked *")
     parser.add_argument("--repeat", type=int, default=3, help="number of rounds (default: 3)")
     parser.add_argument("--quick", action="store_true", help="one short round, into build/bench")
-    parser.add_argument("--seconds", type=int, help="limit the duration of each load of `commits`")
     Delays.add_options(parser)
     options = parser.parse_args()
     if options.repeat < 1:
         parser.error(f"--repeat must be at least 1, not {options.repeat}")
     defaults = [each.name for each in SCENARIOS if options.long or not each.long]
     options.chosen = {name for names in options.only or [defaults] for name in names}
-    if options.seconds is not None:
-        if not options.chosen <= set(matching(commits.GROUP)):
-            parser.error(f"--seconds applies only to the scenarios of `{commits.GROUP}`")
-        if not commits.SHORTEST <= options.seconds <= commits.LONGEST:
-            parser.error(f"--seconds must be from {commits.SHORTEST} to {commits.LONGEST}")
-    fixed = options.chosen & {each.name for each in router.SCENARIOS}.union(*GROUPS.values())
+    fixed = options.chosen & {name for names in GROUPS.values() for name in names}
     if Delays.of(options) and fixed:
-        parser.error(f"{min(fixed)} has its own servers or delays, so it takes no delays")
+        parser.error(f"{min(fixed)} sets its own delays")
     return options
 
 
@@ -96,13 +92,11 @@ def main() -> int:
     # The published page does not describe such runs.
     root = ROOT / "build/bench" if options.quick or delays else ROOT
     scale, repeat = (QUICK_SCALE, 1) if options.quick else (1.0, options.repeat)
-    if options.seconds:
-        scale = options.seconds / commits.LONGEST
     failed = []
     run_start = time.monotonic()
     with Server.temporary(delays) as server:
-        about = environment(server, repeat)
-        print(about, tables.OUTPUT_HEADER, sep="\n")
+        about = environment(server)
+        print(*about.values(), delays or "", tables.OUTPUT_HEADER, sep="\n")
         for scenario in (each for each in SCENARIOS if each.name in options.chosen):
             start, ticks = time.monotonic(), cpu_time.machine_ticks()
             try:

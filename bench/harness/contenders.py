@@ -14,7 +14,6 @@ from bench.harness.server import ROOT
 
 DOCUMENT = '{"id": 1, "t": 12345678, "to": "user@example.com", "k": "w"}'
 PAYLOAD = f"'{DOCUMENT}'::jsonb"
-HEADERS = """'{"traceparent": "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"}'::jsonb"""
 
 
 def pgmq_file(name: str) -> str:
@@ -33,19 +32,14 @@ def our_schema(settings: str = "", root: Path = ROOT) -> str:
     return f"{schema}\nselect pgq_sql.create_queue('bench'{settings});"
 
 
-def unlogged(load: Load) -> Load:
-    """Return the same load on an unlogged installation."""
-    return replace(load, schema=lambda: f"{load.schema()}\nselect pgq_sql.set_storage('unlogged');")
-
-
 def enqueue(options: str = "") -> Load:
     """Enqueue one job."""
     return Load(our_schema, f"select job_id from pgq_sql.enqueue('bench', {PAYLOAD}{options});")
 
 
-def send(options: str = "") -> Load:
+def send() -> Load:
     """Send one pgmq message."""
-    return Load(pgmq_schema, f"select * from pgmq.send('bench', {PAYLOAD}{options});")
+    return Load(pgmq_schema, f"select * from pgmq.send('bench', {PAYLOAD});")
 
 
 def enqueue_many(n: int, options: str = "") -> Load:

@@ -24,13 +24,6 @@ class Contender:
     library: TaskLibrary
     command: str
     variables: dict[str, str] = field(default_factory=dict)
-    variant: str = ""
-    """Distinguishes the settings, if a library runs with several."""
-
-    @property
-    def name(self) -> str:
-        """The name under which its value is stored."""
-        return ", ".join(filter(None, [self.library.name, self.variant]))
 
 
 class RemoteWorkers:

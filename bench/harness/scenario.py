@@ -28,8 +28,6 @@ class Row:
     """Overrides the scenario's unit."""
     lower_is_better: bool | None = None
     """Overrides the scenario's direction."""
-    control: str | None = None
-    """An identical copy of `ours` that ran at the same time."""
 
 
 @dataclass(frozen=True)

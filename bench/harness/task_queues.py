@@ -46,8 +46,6 @@ class TaskLibrary:
     """The source tree from which pgq_sql takes its package and schema."""
     has_options: bool = False
     """True if pgq_sql's task has its own `retry_for`, `keep_done` and `on_failure`."""
-    has_result: bool = False
-    """True if pgq_sql's task returns a value."""
     queue_settings: str = ""
     """Further arguments of pgq_sql's `create_queue`, each after a comma."""
     document: str = ""
@@ -58,8 +56,6 @@ OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
 SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day", "max_crashes": 6}'"""
 RECOMMENDED = replace(OURS, queue_settings=SETTINGS)
 TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
-OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
-LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
 DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)
 PROCRASTINATE = TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000)
@@ -142,7 +138,6 @@ class TaskQueue:
             "BENCH_DOCUMENT": library.document,
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
-            "BENCH_RESULT": str(int(library.has_result)),
             "BENCH_OPTIONS": str(int(library.has_options)),
             **(variables or {}),
         }

@@ -6,18 +6,16 @@ from bench.report import tables
 from bench.report.results import Comparison
 from bench.scenarios import fleet
 
-COMMAND = "`make bench ARGS='--only fleet --repeat 1'`"
 
-
-def section(rows: list[Comparison]) -> str:
-    """Return a table with a column for each number of workers, and the command that measures it."""
+def table(rows: list[Comparison]) -> str:
+    """Return a table with a column for each number of workers."""
     cells = {
-        row.row.work: f"{tables.number(row.ours)} ({tables.number(row.theirs)})"
+        row.row.work: f"{tables.number(row.ours)} ({tables.other_value(row)})"
         for row in rows
         if row.scenario in fleet.SCENARIOS
     }
     if not cells:
-        return f"No results are stored. Command: {COMMAND}"
+        return ""
     body = [
         tables.cells(
             load.label, figure, *(cells[fleet.work(load, size, figure)] for size in fleet.SIZES)
@@ -26,4 +24,4 @@ def section(rows: list[Comparison]) -> str:
         for load in fleet.LOADS
     ]
     sizes = [f"{size} worker{'s' * (size > 1)}" for size in fleet.SIZES]
-    return f"{tables.table(['Load', 'Per job (ms ↓)'], sizes, body)}\n\nCommand: {COMMAND}"
+    return tables.table(["Load", "Per job (ms ↓)"], sizes, body)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from bench.report.results import Comparison
-from bench.scenarios import commands, cost, payloads, task_options
+from bench.scenarios import commands, distance, fleet, payloads, task_options
 
 
 @dataclass(frozen=True)
@@ -26,47 +26,42 @@ class Line:
 Measured = dict[Line, list[Comparison]]
 """The lines of a table that have stored values."""
 
-NO_OP_TASKS = Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks")
-TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
-NO_OP_WITH_OPTIONS = Line(
-    "Empty a backlog, task options", "task-worker", "no-op tasks, task options"
-)
-ENQUEUE_WITH_OPTIONS = Line(
-    "Enqueue one task, task options",
-    "task-enqueue",
-    "enqueue of a task, task options",
-)
-LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
+def measured(lines: list[Line], rows: list[Comparison]) -> Measured:
+    """Return the rows of each line that has any."""
+    return {line: found for line in lines if (found := line.select(rows))}
+
+
+ENQUEUE = Line("Enqueue 1 job", "enqueue", "enqueue")
 QUEUED_JOB = Line("Queued job", "disk", "disk per queued job")
 
-
-def _cost(label: str, figure: str, case: str = cost.CASES[0]) -> Line:
-    return Line(label, "cost", f"{case}: {figure}")
-
-
-def _command(label: str, figure: str) -> Line:
-    return Line(label, "commands", figure)
-
-
-COMMAND_PEERS = [peer.name for peer in commands.PEERS]
-HEADLINES = ("distance-backlog", "distance-transaction", "distance-backlog-80ms", "distance-mixed")
-"""The scenarios in the README's table."""
+HEADLINES = [
+    Line("Throughput of a backlog", "commands", commands.RATE),
+    Line(f"Pick-up latency at {commands.LOW_RATE} jobs/s", "commands", commands.LATENCY),
+    Line("Worker memory", "commands", commands.MEMORY),
+    Line("Remote server, 200 at best", distance.BACKLOG.name, distance.BACKLOG.label),
+]
+"""The README's table."""
 
 CONTESTS = [
-    _command("a backlog of short tasks ends sooner", commands.RATE),
-    _command("a worker needs less memory", commands.MEMORY),
-    replace(LIFE, label="single jobs in SQL are faster"),
+    replace(ENQUEUE, label="an enqueue in SQL is faster"),
+    replace(QUEUED_JOB, label="a job needs less disk space"),
+    Line("many idle workers cost the server less", "fleet", fleet.work(fleet.LIGHT, 16, fleet.CPU)),
 ]
 """The README's sentence on other libraries. A clause appears only if a library is ahead."""
 
 TABLES = {
-    "commands": [_command(figure, figure) for figure in commands.UNITS],
+    "commands": [Line(figure, "commands", figure) for figure in commands.UNITS],
+    "distance": [Line(case.label, case.name, case.label) for case in distance.CASES],
+    "remote_settings": [
+        Line(f"Backlog with {name}", distance.BACKLOG.name, name, "the recommended worker")
+        for name in (variant.library.name for variant in distance.BACKLOG.variants)
+    ],
     "tasks": [
-        NO_OP_TASKS,
-        NO_OP_WITH_OPTIONS,
-        TASK_ENQUEUE,
-        ENQUEUE_WITH_OPTIONS,
+        Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks"),
+        Line("Empty a backlog, task options", "task-worker", "no-op tasks, task options"),
+        Line("Enqueue one task", "task-enqueue", "enqueue of a task"),
+        Line("Enqueue one task, task options", "task-enqueue", "enqueue of a task, task options"),
         *(
             Line(f"Under load: {work}", "task-latency", f"1,000 tasks/s offered: {work}")
             for work in ("achieved rate", "latency p50", "latency p99", "CPU time per job")
@@ -76,17 +71,16 @@ TABLES = {
         Line("Warm connection", "task-options", task_options.WARM),
         Line("New connection", "task-options", task_options.NEW),
     ],
-    "server_cpu": [_cost(case, cost.SERVER, case) for case in cost.CASES],
-    "wal": [_cost(case, cost.WAL, case) for case in cost.CASES],
     "payloads": [Line(work, "payloads", work) for work in payloads.WORKS],
     "pgmq": [
-        LIFE,
+        Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1"),
         Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),
-        Line("Enqueue 1 job", "enqueue", "enqueue"),
+        ENQUEUE,
         Line("Enqueue 1 job with a dedup key", "enqueue", "enqueue with a dedup key"),
         Line("Enqueue 100 jobs", "enqueue-many", "enqueue_many of 100"),
         Line("Claim and ack 1 job", "claim-1", "claim and ack of 1"),
         Line("Claim and ack 100 jobs", "claim-100", "claim and ack of 100"),
+        Line("Claim and ack 1 job, with history", "history-1", "claim and ack of 1 with history"),
         Line(
             "Claim and ack 100 jobs, with history",
             "history-100",
@@ -146,16 +140,6 @@ TABLES = {
             "ten reused dedup keys": "Ten reused dedup keys",
         }.items()
     ],
-    "router": [
-        Line(
-            f"{part.capitalize()} CPU, batches of {n}",
-            "router",
-            f"{part} CPU, batches of {n}",
-            "a single server",
-        )
-        for n in (1, 100)
-        for part in ("router", "shard")
-    ],
     "disk": [
         QUEUED_JOB,
         Line(
@@ -165,37 +149,8 @@ TABLES = {
         ),
         Line("WAL of a job's life", "wal", "WAL of enqueue, claim and ack of 100"),
     ],
-    "unlogged": [
-        Line(
-            "Enqueue, claim and ack 1 job",
-            "unlogged-1",
-            "unlogged: enqueue, claim and ack of 1",
-            "logged",
-        ),
-        Line(
-            "Enqueue, claim and ack 100 jobs",
-            "unlogged-100",
-            "unlogged: enqueue, claim and ack of 100",
-            "logged",
-        ),
-        Line(
-            "WAL, in batches of 100",
-            "unlogged-wal",
-            "unlogged: WAL of enqueue, claim and ack of 100",
-            "logged",
-        ),
-    ],
 }
 """The tables by their placeholder in page.txt. In each, all lines have a baseline or none has."""
 
-PLOTS = (
-    "commands",
-    "tasks",
-    "server_cpu",
-    "pgmq",
-    "libraries",
-    "groups",
-    "snapshot",
-    "disk",
-)
+PLOTS = ("commands", "tasks", "pgmq", "libraries")
 """The tables that are also plotted."""

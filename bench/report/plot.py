@@ -14,23 +14,19 @@ from bench.report.tables import number
 
 OURS, OTHERS = "#2f74b5", "#b8bec6"
 WIDTH = 9
+COLUMNS = 2
 BAR_HEIGHT = 0.24
 
 
 def against_peers(lines: Measured) -> Figure:
     """Draw a panel for each line, with a bar for each library."""
-    columns = 3 if len(lines) == 3 else 2
     bars = 1 + max(map(len, lines.values()))
     height = 0.95 + BAR_HEIGHT * bars
-    grid = ceil(len(lines) / columns), columns
+    grid = ceil(len(lines) / COLUMNS), COLUMNS
     figure = Figure(figsize=(WIDTH, height * grid[0]))
     figure.set_layout_engine("constrained", h_pad=0.08)
-    # The panels of one scenario, such as those for 8 and 100 sessions, share a scale.
-    shared = len({(line.scenario, rows[0].unit) for line, rows in lines.items()}) == 1
-    first = None
     for position, (line, rows) in enumerate(lines.items(), 1):
-        axes = figure.add_subplot(*grid, position, sharex=first if shared else None)
-        first = first or axes
+        axes = figure.add_subplot(*grid, position)
         _bar(axes, "pgq_sql", [ours for ours, _ in rows[0].rounds], OURS)
         for row in rows:
             _bar(axes, row.peer, [theirs for _, theirs in row.rounds], OTHERS)
@@ -42,18 +38,6 @@ def against_peers(lines: Measured) -> Figure:
         better = "lower" if rows[0].lower_is_better else "higher"
         axes.set_title(line.label.replace("`", ""), loc="left", fontsize=10, fontweight="bold")
         _finish(axes, bars, f"{rows[0].unit}; {better} is better")
-    return figure
-
-
-def against_baselines(lines: Measured) -> Figure:
-    """Draw a bar for the ratio of each line."""
-    figure = Figure(figsize=(WIDTH, 0.7 + BAR_HEIGHT * len(lines)), layout="constrained")
-    axes = figure.subplots()
-    for line, [row] in lines.items():
-        label = line.label.replace("`", "") + (" ↓" if row.lower_is_better else "")
-        _bar(axes, label, row.ratios, OURS)
-    axes.axvline(1, color="black", linewidth=0.8, linestyle="--")
-    _finish(axes, len(lines), "Ratio")
     return figure
 
 

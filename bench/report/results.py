@@ -3,23 +3,36 @@
 from __future__ import annotations
 
 import json
+import math
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
-from typing import NotRequired, TypedDict
+from typing import TypedDict
 
 from bench.harness.scenario import Round, Row, Scenario
 from bench.scenarios import SCENARIOS
 
 FILE = "bench/measurements.json"
+TIE = 0.05
+"""The relative difference below which two contenders count as equal."""
+
+
+class Environment(TypedDict):
+    """When, where and with what a scenario ran."""
+
+    date: str
+    release: str
+    machine: str
+    versions: str
+    settings: str
 
 
 class Result(TypedDict):
     """A scenario's latest run."""
 
-    environment: str
+    environment: Environment
     rounds: list[Round]
-    steal: NotRequired[int]
+    steal: int
     """The percentage of the CPUs' time that a hypervisor withheld during the scenario."""
 
 
@@ -30,8 +43,6 @@ class Comparison:
     scenario: Scenario
     row: Row
     rounds: list[tuple[float, float]]
-    controls: list[float]
-    """Our value divided by the control's in each round, if the row has a control."""
 
     @property
     def peer(self) -> str:
@@ -70,32 +81,19 @@ class Comparison:
         return self.scenario.lower_is_better if own is None else own
 
     @property
-    def noise(self) -> float:
-        """The largest relative difference between our value and the control's."""
-        return max(map(_difference, self.controls), default=0)
-
-    @property
-    def rounds_agree(self) -> bool:
-        """True if the same contender was better in every round."""
-        return not min(self.ratios) <= 1 <= max(self.ratios)
-
-    @property
-    def within_noise(self) -> bool:
-        """True if the rounds disagree, or the control differs as much as the contenders."""
-        return not self.rounds_agree or _difference(self.ratio) <= self.noise
+    def is_tie(self) -> bool:
+        """True if the difference is small, or the rounds disagree on which contender is better."""
+        is_close = math.isclose(self.ours, self.theirs, rel_tol=TIE)
+        return is_close or min(self.ratios) <= 1 <= max(self.ratios)
 
     @property
     def peer_is_ahead(self) -> bool:
         """True if the other contender is measurably better."""
-        return not self.within_noise and not self.reaches(1)
+        return not self.is_tie and not self.reaches(1)
 
     def reaches(self, bound: float) -> bool:
         """Return true if the ratio is at least as good as the bound."""
         return self.ratio <= bound if self.lower_is_better else self.ratio >= bound
-
-
-def _difference(ratio: float) -> float:
-    return max(ratio, 1 / ratio) - 1
 
 
 def load(root: Path) -> dict[str, Result]:
@@ -119,6 +117,5 @@ def comparisons(results: dict[str, Result]) -> list[Comparison]:
         for row in scenario.rows:
             stored = [each for each in rounds if row.ours in each and row.against in each]
             if pairs := [(each[row.ours], each[row.against]) for each in stored]:
-                controls = [each[row.ours] / each[row.control] for each in stored if row.control]
-                found.append(Comparison(scenario, row, pairs, controls))
+                found.append(Comparison(scenario, row, pairs))
     return found

@@ -7,40 +7,40 @@ from statistics import median
 from bench.harness.scenario import Round
 from bench.harness.task_queues import OURS
 from bench.report import tables
-from bench.report.results import Result
+from bench.report.results import Result, comparisons
 from bench.scenarios import commits
 
-COMMAND = f"`make bench ARGS='--only {commits.GROUP} --repeat 1'`"
 COLUMNS = [
     "Commits/s",
     "Ratio",
     f"Median at {commits.OFFERED_RATE}/s (ms ↓)",
     f"p99 at {commits.OFFERED_RATE}/s (ms ↓)",
-    "Duration (s)",
 ]
 
 
-def section(results: dict[str, Result]) -> str:
-    """Return the tables of the stored set-ups, and the command that measures them."""
+def table(results: dict[str, Result]) -> str:
+    """Return the tables of the stored set-ups."""
     parts = []
     for commit_ms in commits.COMMIT_MS:
         body = [
-            _line(setup, result["rounds"])
+            _line(setup, name, result)
             for setup in commits.SETUPS
             # The rounds of a library that was skipped are empty.
-            if (result := results.get(setup.scenario_name(commit_ms))) and all(result["rounds"])
+            if (result := results.get(name := setup.scenario_name(commit_ms)))
+            and all(result["rounds"])
         ]
         if body:
             parts.append(tables.table([f"Commits of {commit_ms} ms"], COLUMNS, body))
-    return "\n\n".join([*(parts or ["No results are stored."]), f"Command: {COMMAND}"])
+    return "\n\n".join(parts)
 
 
-def _line(setup: commits.Setup, rounds: list[Round]) -> str:
+def _line(setup: commits.Setup, name: str, result: Result) -> str:
+    rounds = result["rounds"]
     if setup is commits.PEER:
         ratio, (rate, *others) = "", _figures(rounds, setup.name)
     else:
-        row = commits.ROWS[0]
-        ratio = tables.ratio(median(each[row.ours] / each[row.against] for each in rounds))
+        closed_loop, *_ = comparisons({name: result})
+        ratio = tables.marked_ratio(closed_loop)
         pairs = zip(_figures(rounds, OURS.name), _figures(rounds, commits.CONTROL), strict=True)
         rate, *others = (f"{ours} ({control})" for ours, control in pairs)
     return tables.cells(setup.label, rate, ratio, *others)
@@ -50,7 +50,4 @@ def _figures(rounds: list[Round], contender: str) -> list[str]:
     def value(figure: str) -> float:
         return median(each[f"{contender}, {figure}"] for each in rounds)
 
-    return [
-        *(tables.number(value(figure)) for figure in (commits.RATE, commits.MEDIAN, commits.P99)),
-        f"{value(commits.SECONDS):g} + {value(commits.OFFERED_SECONDS):g}",
-    ]
+    return [tables.number(value(figure)) for figure in (commits.RATE, commits.MEDIAN, commits.P99)]

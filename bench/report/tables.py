@@ -13,8 +13,8 @@ from bench.report.results import Comparison
 MAX_PEERS = 4
 """The number of other libraries whose columns fit on a page of the site."""
 OUTPUT_HEADER = """\
-| Scenario | Work | Against | pgq_sql | Other | Unit | Ratio | Range | Control | Target |
-|---|---|---|---:|---:|---|---:|---|---|---|"""
+| Scenario | Work | Against | pgq_sql | Other | Unit | Ratio | Range | Target |
+|---|---|---|---:|---:|---|---:|---|---|"""
 
 
 def number(value: float) -> str:
@@ -22,9 +22,19 @@ def number(value: float) -> str:
     return f"{value:,.{(value < 100) + (value < 10)}f}"
 
 
+def other_value(row: Comparison) -> str:
+    """Format the other contender's value, with a mark if it ties with ours."""
+    return f"{'≈ ' * row.is_tie}{number(row.theirs)}"
+
+
 def ratio(value: float) -> str:
     """Format a ratio with two significant digits."""
     return f"{Decimal(f'{value:.1e}'):,f}"
+
+
+def marked_ratio(row: Comparison) -> str:
+    """Format the median ratio, with a mark for a tie."""
+    return f"{'≈ ' * row.is_tie}{ratio(row.ratio)}"
 
 
 def wrap(text: str) -> str:
@@ -54,7 +64,6 @@ def output_line(each: Comparison) -> str:
         unit(each),
         f"{each.ratio:.2f}",
         f"{min(each.ratios):.2f} to {max(each.ratios):.2f}",
-        f"{min(each.controls):.2f} to {max(each.controls):.2f}" if each.controls else "",
         f"{target}, {'met' if each.reaches(target) else 'missed'}" if target else "",
     )
 
@@ -72,7 +81,7 @@ def against_peers(lines: Measured) -> str:
 def _values(lines: Measured, names: list[str]) -> str:
     body = []
     for line, rows in lines.items():
-        values = {row.peer: number(row.theirs) for row in rows}
+        values = {row.peer: other_value(row) for row in rows}
         others = (values.get(name, "") for name in names)
         body.append(cells(f"{line.label} ({unit(rows[0])})", number(rows[0].ours), *others))
     return table(["Work"], ["pgq_sql", *names], body)
@@ -86,7 +95,7 @@ def against_baselines(lines: Measured) -> str:
             line.baseline,
             unit(row),
             number(row.ours),
-            f"{ratio(row.ratio)} ({ratio(min(row.ratios))} to {ratio(max(row.ratios))})",
+            f"{marked_ratio(row)} ({ratio(min(row.ratios))} to {ratio(max(row.ratios))})",
         )
         for line, [row] in lines.items()
     )

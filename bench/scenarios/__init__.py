@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from bench.scenarios import (
-    bare_insert,
     calls,
     commands,
     commits,
-    cost,
     disk,
     distance,
     fleet,
@@ -17,20 +15,19 @@ from bench.scenarios import (
     life,
     payloads,
     resources,
-    router,
     snapshot,
-    steady,
-    storage,
-    task_cpu,
     task_options,
     tasks,
     transfer,
+    upgrades,
+    wal,
     web,
 )
 
 GROUPS = {
     distance.GROUP: [each.name for each in distance.SCENARIOS],
     commits.GROUP: [each.name for each in commits.SCENARIOS],
+    upgrades.GROUP: [each.name for each in upgrades.SCENARIOS],
 }
 """The scenarios that simulate a remote server, by the name that selects them together."""
 
@@ -39,23 +36,19 @@ SCENARIOS = [
     *commits.SCENARIOS,
     *commands.SCENARIOS,
     *tasks.SCENARIOS,
-    *cost.SCENARIOS,
     *payloads.SCENARIOS,
-    *steady.SCENARIOS,
     *life.SCENARIOS,
     *calls.SCENARIOS,
     *fleet.SCENARIOS,
     *disk.SCENARIOS,
-    *bare_insert.SCENARIOS,
     *libraries.SCENARIOS,
     *handlers.SCENARIOS,
-    *task_cpu.SCENARIOS,
     *task_options.SCENARIOS,
     *groups.SCENARIOS,
     *snapshot.SCENARIOS,
-    *router.SCENARIOS,
     *web.SCENARIOS,
-    *storage.SCENARIOS,
+    *wal.SCENARIOS,
     *resources.SCENARIOS,
     *transfer.SCENARIOS,
+    *upgrades.SCENARIOS,
 ]

@@ -3,6 +3,9 @@
 Each library's own command runs the same blocking task, which logs five lines and writes a row. The
 workers run one after another. After a warm-up, each gets 10 jobs/s and then a backlog. A round
 fails if a row or a log line is missing or repeated.
+
+Server CPU time is that of PostgreSQL and Redis, with the task's insert and without the enqueue, a
+sweep or vacuum. Memory is the proportional set size (PSS) after the backlog.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 from statistics import median
 
+from bench.harness import steady_load
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import TIMEOUT, Server
@@ -25,7 +29,6 @@ from bench.harness.task_queues import (
     TaskQueue,
     available,
 )
-from bench.scenarios import steady
 
 FLAGS = "--processes 4 --announce-stop"
 THREADS = replace(RECOMMENDED, name="pgq_sql in threads")
@@ -79,7 +82,7 @@ class Contender:
         """Run a job at each of these times from now, and return the figures."""
         self._expect(len(offsets))
         before = self._cpu_milliseconds()[WORKER_CPU]
-        delays = steady.offer(self.queue, 0, offsets)
+        delays = steady_load.offer(self.queue, 0, offsets)
         used = self._cpu_milliseconds()[WORKER_CPU] - before
         return {LATENCY: 1000 * median(delays), LOW_RATE_CPU: used / len(offsets)}
 
@@ -122,13 +125,13 @@ class Contender:
 
 def measure(server: Server, scale: float) -> Round:
     """Return the figures of each command that can run on this machine."""
-    offsets = steady.random_times(round(LOW_RATE * SECONDS * scale), SECONDS * scale)
+    offsets = steady_load.random_times(round(LOW_RATE * SECONDS * scale), SECONDS * scale)
     found: Round = {}
     for library in shuffled([RECOMMENDED, THREADS, *(p for p in PEERS if p in available())]):
         with ExitStack() as stack:
             contender = Contender(stack, server, library)
             contender.offer([0])  # waits for the worker's start
-            contender.offer(steady.random_times(round(WARM_UP * scale), seconds=scale))
+            contender.offer(steady_load.random_times(round(WARM_UP * scale), seconds=scale))
             figures = contender.offer(offsets) | contender.drain(round(BACKLOG * scale))
             contender.verify()
         found |= {f"{library.name}, {figure}": value for figure, value in figures.items()}

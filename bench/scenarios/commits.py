@@ -1,7 +1,8 @@
 """Measures an application's enqueuing transactions beside workers when commits are slow.
 
 Each set-up and commit time is a scenario with its own server, because the lock of NOTIFY is
-server-wide. report/page.txt describes the method.
+server-wide. The times of transactions include the wait for a free session, so under overload they
+grow with the duration of the load. A load can include the start of the contention.
 """
 
 from __future__ import annotations
@@ -32,17 +33,17 @@ ROUND_TRIP_MS = 1
 PRODUCERS = 16
 OFFERED_RATE = 500
 
-# Durations of loads in seconds. The scale lowers the longest, and no other load exceeds that.
-LONGEST = 60
+# The durations of the loads, in seconds.
+LONG = 30
+"""The closed loop with notifications. Polling under contention ends at least once in this time."""
 SHORT = 6
-SHORT_OFFERED = 4
+OFFERED = 4
 SHORTEST = 2
 WARM_UP = 0.5
 """The start of each load, in which its sessions compile the functions, does not count."""
 
 CONTROL = "notify => false"
 RATE, MEDIAN, P99 = "commits/s", "median", "p99"
-SECONDS, OFFERED_SECONDS = "seconds", "offered seconds"
 
 ORDERS = "create table orders (id bigserial primary key, receipts int default 0, attempt int);"
 TRANSACTION = """\\set queue random(1, {queues})
@@ -74,9 +75,7 @@ class Setup:
     preparation: str = ""
     drains: bool = True
     """If true, the workers can finish all jobs after each load."""
-    commit_ms: tuple[int, ...] = COMMIT_MS
-    seconds: int = LONGEST
-    offered_seconds: int = SHORT_OFFERED
+    commit_ms: tuple[int, ...] = COMMIT_MS[:1]
 
     def scenario_name(self, commit_ms: int) -> str:
         """Return the name under which the set-up is selected and stored."""
@@ -84,23 +83,21 @@ class Setup:
 
 
 FOUR_WORKERS = ("q1",) * 4
-STANDBY = Setup("standby", "4 workers, standby", FOUR_WORKERS, commit_ms=(3,), seconds=20)
+STANDBY = Setup("standby", "4 workers, standby", FOUR_WORKERS)
 README = Setup(
     "readme",
     "4 recommended workers, paused and resumed",
     FOUR_WORKERS,
     queue_options=RECOMMENDED.queue_settings,
     job_options=", headers => jsonb_build_object('task', 'send_receipt')",
-    commit_ms=(3,),
-    seconds=20,
 )
-PEER = Setup(PROCRASTINATE.name, PROCRASTINATE.name, workers=(), drains=False, seconds=SHORT)
+PEER = Setup(PROCRASTINATE.name, PROCRASTINATE.name, workers=(), drains=False, commit_ms=COMMIT_MS)
 SETUPS = [
     Setup("1-worker", "1 worker"),
-    Setup("4-workers", "4 workers", FOUR_WORKERS, offered_seconds=35),
-    Setup("32-workers", "32 workers", ("q1",) * 32),
+    Setup("4-workers", "4 workers", FOUR_WORKERS, commit_ms=COMMIT_MS),
+    Setup("32-workers", "32 workers", ("q1",) * 32, commit_ms=COMMIT_MS),
     Setup("8-queues", "8 queues, a worker each", tuple(f"q{n + 1}" for n in range(8)), queues=8),
-    Setup("100-tenants", "100 tenant queues", ("q*",), queues=100),
+    Setup("100-tenants", "100 tenant queues", ("q*",), queues=100, commit_ms=COMMIT_MS),
     Setup("paused", "Paused", preparation=PAUSE, drains=False),
     Setup(
         "rate-limit",
@@ -122,20 +119,17 @@ class Application:
     setup: Setup
     database: Server
     call: str
-    max_seconds: float
+    scale: float
 
-    def measure(self, contender: str, seconds: float, offered_seconds: float) -> Round:
+    def measure(self, contender: str, seconds: float) -> Round:
         """Run a closed loop and then the offered rate, and return the contender's figures."""
-        seconds = min(seconds, self.max_seconds)
-        offered_seconds = min(offered_seconds, self.max_seconds)
+        seconds = max(SHORTEST, seconds * self.scale)
         commits = len(self.run(seconds))
-        times = self.run(offered_seconds, f"--rate={OFFERED_RATE}")
+        times = self.run(max(SHORTEST, OFFERED * self.scale), f"--rate={OFFERED_RATE}")
         figures = {
             RATE: commits / (seconds - WARM_UP),
             MEDIAN: median(times),
             P99: quantiles(times, n=100, method="inclusive")[-1],
-            SECONDS: seconds,
-            OFFERED_SECONDS: offered_seconds,
         }
         return {f"{contender}, {name}": value for name, value in figures.items()}
 
@@ -167,21 +161,20 @@ def measure(setup: Setup, commit_ms: int, _: Server, scale: float) -> Round:
     """Return the figures of a set-up, with those of its control."""
     if setup is PEER and PROCRASTINATE not in available():
         return {}
-    max_seconds = max(SHORTEST, LONGEST * scale)
     with _database(setup, commit_ms) as database:
         if setup is PEER:
-            application = Application(setup, database, DEFER, max_seconds)
-            return application.measure(PEER.name, setup.seconds, setup.offered_seconds)
+            application = Application(setup, database, DEFER, scale)
+            return application.measure(PEER.name, SHORT)
         call = f"pgq_sql.enqueue('q' || :queue, {PAYLOAD}{setup.job_options})"
-        application = Application(setup, database, call, max_seconds)
+        application = Application(setup, database, call, scale)
         with _workers(setup, database), database.connect() as conn:
             if setup is README:
                 # A worker reports before its child processes have imported the application.
                 application.run(SHORTEST)
             # The control comes first, because contention makes the workers poll for a while.
-            figures = application.measure(CONTROL, SHORT, SHORT_OFFERED)
+            figures = application.measure(CONTROL, SHORT)
             conn.execute(_for_each_queue(setup, "alter_queue", "notify => true").encode())
-            figures |= application.measure(OURS.name, setup.seconds, setup.offered_seconds)
+            figures |= application.measure(OURS.name, LONG)
         if setup is README:
             verify_receipts(database)
         return figures

@@ -1,13 +1,15 @@
 """Compares workers whose jobs take time, on a simulated remote server.
 
-Each case is a scenario that is stored separately. report/page.txt describes the method.
+Only the workers' connections are delayed. Each case is a scenario that is stored separately. If a
+library runs with several settings, its best value of the round counts. A wait lasts from the return
+of the enqueue to the start of the job.
 """
 
 from __future__ import annotations
 
-import heapq
 import random
 import time
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -19,10 +21,8 @@ from bench.harness.remote_workers import SLEEP, Contender, RemoteWorkers
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 from bench.harness.task_queues import (
-    APPS,
     CELERY,
     DRAMATIQ,
-    LOOP,
     PROCRASTINATE,
     RECOMMENDED,
     peer_versions,
@@ -37,34 +37,18 @@ WARM_UP = 2
 """The seconds at the start of each load that do not count."""
 SPARE_JOBS = 600
 """More than any worker prefetches, so that each has to fetch jobs until the end."""
-URGENT_RATE = 8
 MIXED_WORKERS, MIXED_LOAD = 3, 0.5
 SLOW_SHARE, SLOW_SECONDS = 0.03, (2, 5)
-IDEAL = "Ideal"
 
 
-def _start_backlog(workers: RemoteWorkers, seconds: float) -> int:
-    """Warm up a worker with a backlog that outlasts `seconds`, and return the backlog's size."""
-    jobs = round((WARM_UP + seconds) * SLOTS / SLEEP) + SPARE_JOBS
-    workers.start(1, jobs)
+def backlog_rate(workers: RemoteWorkers, seconds: float) -> float:
+    """Return the jobs per second that one worker starts from a backlog."""
+    workers.start(1, backlog=round((WARM_UP + seconds) * SLOTS / SLEEP) + SPARE_JOBS)
     time.sleep(WARM_UP)
-    return jobs
-
-
-def slot_use(workers: RemoteWorkers, seconds: float) -> float:
-    """Return the percentage of the slots' time that the jobs of a backlog take."""
-    _start_backlog(workers, seconds)
     begin = time.monotonic()
     time.sleep(seconds)
     workers.queue.check_processes()
-    started = sum(begin <= start < begin + seconds for start in workers.queue.starts)
-    return 100 * started * SLEEP / (SLOTS * seconds)
-
-
-def urgent_wait(workers: RemoteWorkers, seconds: float) -> float:
-    """Return the median milliseconds for which jobs with a higher priority wait in a backlog."""
-    offsets = _arrivals(random.Random(SEED), URGENT_RATE, seconds)
-    return 1000 * median(workers.offer(_start_backlog(workers, seconds), offsets))
+    return sum(begin <= start < begin + seconds for start in workers.queue.starts) / seconds
 
 
 def mixed_wait(workers: RemoteWorkers, seconds: float) -> float:
@@ -75,21 +59,6 @@ def mixed_wait(workers: RemoteWorkers, seconds: float) -> float:
     workers.start(MIXED_WORKERS, backlog=1)
     time.sleep(WARM_UP)  # The first job shows only that one of the workers is ready.
     return _p99(jobs, workers.offer(1, list(jobs)))
-
-
-def ideal_waits(jobs: dict[float, float], slots: int) -> list[float]:
-    """Return the waits if jobs start in order as soon as any slot is free."""
-    free_at, waits = [0.0] * slots, []
-    for arrival, duration in jobs.items():
-        start = max(arrival, free_at[0])
-        heapq.heapreplace(free_at, start + duration)
-        waits.append(start - arrival)
-    return waits
-
-
-def _ideal_mixed_wait(seconds: float) -> float:
-    jobs = _mixed_jobs(seconds)
-    return _p99(jobs, ideal_waits(jobs, MIXED_WORKERS * SLOTS))
 
 
 def _mixed_jobs(seconds: float) -> dict[float, float]:
@@ -111,7 +80,7 @@ def _p99(jobs: dict[float, float], waits: list[float]) -> float:
 
 
 def _celery(flags: str) -> Contender:
-    return Contender(CELERY, f"{COMMANDS[CELERY]} {flags}", variant=flags)
+    return Contender(CELERY, f"{COMMANDS[CELERY]} {flags}")
 
 
 def _dramatiq(prefetch: int) -> Contender:
@@ -120,10 +89,10 @@ def _dramatiq(prefetch: int) -> Contender:
 
 
 OURS = Contender(RECOMMENDED, COMMANDS[RECOMMENDED])
-NO_PREFETCH = replace(OURS, command=f"{OURS.command} --prefetch 0")
-TRANSACTION = replace(OURS, variables={"BENCH_TRANSACTION": "1"})
-URGENT = replace(OURS, variables={"BENCH_URGENT": "1"})
-HAND_WRITTEN = Contender(replace(RECOMMENDED, name=LOOP.name), f"{APPS}.transaction_loop {SLOTS}")
+NO_PREFETCH = Contender(replace(RECOMMENDED, name="`--prefetch 0`"), f"{OURS.command} --prefetch 0")
+TRANSACTION = Contender(
+    replace(RECOMMENDED, name="`job.transaction()`"), OURS.command, {"BENCH_TRANSACTION": "1"}
+)
 AUTOCOMMIT_PROCRASTINATE = Contender(
     PROCRASTINATE,
     f"procrastinate --app {{app}}.app --log-level warning worker --concurrency {SLOTS}",
@@ -140,76 +109,66 @@ MIXED_PEERS = [
 
 @dataclass(frozen=True)
 class Case:
-    """A line of the table. The first contender is ours."""
+    """A load, and the workers that get it in turn."""
 
     name: str
     label: str
-    contenders: list[Contender]
-    figure: Callable[[RemoteWorkers, float], float] = slot_use
-    ideal: Callable[[float], float] | None = lambda _seconds: 100
-    delays: Delays = NEAR
-    seconds: float = 4
+    peers: list[Contender]
+    figure: Callable[[RemoteWorkers, float], float]
+    delays: Delays
+    seconds: float
+    variants: tuple[Contender, ...] = ()
+    """Other settings of pgq_sql, which are compared with the recommended ones."""
 
     @property
     def is_wait(self) -> bool:
-        """True if the values are milliseconds, and not percentages."""
-        return self.figure is not slot_use
+        """True if the values are milliseconds, and not rates."""
+        return self.figure is mixed_wait
+
+    @property
+    def rows(self) -> list[Row]:
+        """The comparisons with each other library and each variant."""
+        names = [variant.library.name for variant in self.variants]
+        return [
+            *(Row(self.label, RECOMMENDED.name, peer.name) for peer in PEERS),
+            *(Row(name, name, RECOMMENDED.name) for name in names),
+        ]
 
 
+BACKLOG = Case(
+    "distance-backlog",
+    "Backlog",
+    [*BACKLOG_PEERS, _celery("--prefetch-multiplier 4")],
+    backlog_rate,
+    NEAR,
+    seconds=4,
+    variants=(NO_PREFETCH, TRANSACTION),
+)
 CASES = [
-    Case(
-        "distance-backlog",
-        "Backlog: slot use",
-        [OURS, *BACKLOG_PEERS, _celery("--prefetch-multiplier 4")],
-    ),
-    Case("distance-prefetch-0", "With `--prefetch 0`", [NO_PREFETCH]),
-    Case(
-        "distance-transaction", "With `job.transaction()`", [TRANSACTION, HAND_WRITTEN], ideal=None
-    ),
-    Case(
-        "distance-backlog-80ms",
-        "Backlog at 80 ms: slot use",
-        [OURS, *BACKLOG_PEERS],
-        delays=FAR,
-        seconds=6,
-    ),
-    Case(
-        "distance-mixed",
-        "Mixed jobs: p99 wait",
-        [OURS, *MIXED_PEERS],
-        mixed_wait,
-        _ideal_mixed_wait,
-        seconds=15,
-    ),
-    Case("distance-urgent", "Urgent jobs: median wait", [URGENT], urgent_wait, ideal=None),
-    Case(
-        "distance-urgent-80ms", "The same at 80 ms", [URGENT], urgent_wait, ideal=None, delays=FAR
-    ),
+    BACKLOG,
+    Case("distance-80ms", "Backlog, round trips of 80 ms", BACKLOG_PEERS, backlog_rate, FAR, 6),
+    Case("distance-mixed", "Mixed jobs: p99 wait", MIXED_PEERS, mixed_wait, NEAR, 15),
 ]
 
 
 def measure(case: Case, server: Server, scale: float) -> Round:
-    """Return the value of each contender that can run on this machine, and the ideal."""
+    """Return the best value of each library that can run on this machine."""
     seconds = max(1, case.seconds * scale)
-    found = {IDEAL: case.ideal(seconds)} if case.ideal else {}
-    for contender in shuffled(case.contenders):
-        if contender.library in PEERS and contender.library.name not in peer_versions():
-            continue
+    peers = [each for each in case.peers if each.library.name in peer_versions()]
+    values = defaultdict[str, list[float]](list)
+    for contender in shuffled([OURS, *case.variants, *peers]):
         with ExitStack() as stack:
             workers = RemoteWorkers(stack, server, contender, case.delays)
-            found[contender.name] = case.figure(workers, seconds)
-    return found
+            values[contender.library.name].append(case.figure(workers, seconds))
+    return {name: min(found) if case.is_wait else max(found) for name, found in values.items()}
 
 
 SCENARIOS = [
     Scenario(
         case.name,
         partial(measure, case),
-        [
-            Row(case.label, OURS.name, other.name, 0.9 if other is HAND_WRITTEN else None)
-            for other in case.contenders[1:]
-        ],
-        unit="ms" if case.is_wait else "%",
+        case.rows,
+        unit="ms" if case.is_wait else "jobs/s",
         lower_is_better=case.is_wait,
         long=True,
     )

@@ -20,10 +20,10 @@ from bench.harness.cpu_time import cpu_seconds
 from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import ROOT, TIMEOUT, Server, wait_until
+from bench.harness.steady_load import random_times
 from bench.harness.task_apps.times import create_times
 from bench.harness.task_queues import OURS, OVERRIDES, PROCRASTINATE, TaskLibrary, available
 from bench.harness.worker_command import WorkerCommand
-from bench.scenarios.steady import random_times
 
 SIZES = (1, 4, 16, 32)
 QUEUES = [f"q{number}" for number in range(20)]
@@ -55,9 +55,10 @@ class Load:
     delay: float = 0
 
 
+LIGHT = Load("5 jobs/s over 20 queues", 5, queues=len(QUEUES))
 LOADS = [
     Load("50 jobs/s, one queue", 50),
-    Load("5 jobs/s over 20 queues", 5, queues=len(QUEUES)),
+    LIGHT,
     Load("5 jobs/s, delayed by 1 s", 5, delay=1),
 ]
 WARM_UP = Load("warm-up", 10, queues=len(QUEUES))

@@ -13,11 +13,11 @@ from dataclasses import replace
 
 import psycopg
 
+from bench.harness import steady_load
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server
 from bench.harness.task_queues import CELERY, OURS, PROCRASTINATE, RECOMMENDED, TaskQueue, available
-from bench.scenarios import steady
 
 SIZES = {"60 bytes": 60, "2 kB": 2000, "20 kB": 20_000}
 RATE, SECONDS = 50, 3
@@ -61,16 +61,16 @@ def _counters(queue: TaskQueue, monitor: Connection) -> Round:
 def measure(server: Server, scale: float) -> Round:
     """Return each contender's figures per job at each size."""
     libraries = [RECOMMENDED, *(peer for peer in PEERS if peer in available())]
-    offsets = steady.random_times(round(RATE * SECONDS * scale), SECONDS * scale)
-    warm_up, result = steady.WARM_UP_SECONDS * scale, {}
+    offsets = steady_load.random_times(round(RATE * SECONDS * scale), SECONDS * scale)
+    warm_up, result = steady_load.WARM_UP_SECONDS * scale, {}
     for label, size in SIZES.items():
         for library in shuffled(libraries):
             with ExitStack() as stack:
                 monitor = stack.enter_context(psycopg.connect(server.uri, autocommit=True))
                 sized = replace(library, document=document(size))
-                queue = steady.start(stack, server, sized, 1, len(offsets), warm_up)
+                queue = steady_load.start(stack, server, sized, 1, len(offsets), warm_up)
                 before = _counters(queue, monitor)
-                steady.offer(queue, steady.FIRST_MEASURED, offsets)
+                steady_load.offer(queue, steady_load.FIRST_MEASURED, offsets)
                 for figure, value in _counters(queue, monitor).items():
                     used = value - before[figure]
                     result[f"{library.name}, {label}: {figure}"] = used / len(offsets)

@@ -10,20 +10,19 @@ from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 
 SLICE = 0.1
+SLICES = 15
 
 
-def throughput(
-    loads: dict[str, Load], server: Server, scale: float, slices: int = 15, seconds: float = SLICE
-) -> Round:
+def throughput(loads: dict[str, Load], server: Server, scale: float) -> Round:
     """Return the jobs per second of loads that take turns."""
     with ExitStack() as stack:
         running = {}
         for name in shuffled(loads):
             database = stack.enter_context(server.database(loads[name].schema()))
             running[name] = stack.enter_context(pgbench(database, loads[name]))
-        for _ in range(max(1, round(slices * scale))):
+        for _ in range(max(1, round(SLICES * scale))):
             for each in shuffled(running.values()):
-                each.run(seconds)
+                each.run(SLICE)
         return {name: rate(each.finish()) for name, each in running.items()}
 
 

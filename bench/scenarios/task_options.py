@@ -24,7 +24,6 @@ from bench.compare import TREE, schema_script
 from bench.harness import task_queues
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server, server_microseconds
-from bench.scenarios.task_cpu import ARGUMENT, ITEMS, NO_DISK_WAIT, send_receipt
 from pgq_sql import Client
 from pgq_sql.tasks import Failure, Tasks
 
@@ -32,7 +31,11 @@ SLICES = 40
 CALLS = 100
 """The calls in a slice."""
 DAY = timedelta(days=1)
-APPLICATION = f"create table orders (id serial primary key);\n{NO_DISK_WAIT}\n"
+ARGUMENT = "customer@example.com"
+ITEMS = ["keyboard", "mouse", "cable"]
+APPLICATION = """create table orders (id serial primary key);
+select format('alter database %I set synchronous_commit = off', current_database()) \\gexec
+"""
 DEFER = """select unnest(procrastinate_defer_jobs_v1(
     array[row('mails', 'send_receipt', 0, null, null, %s, null)::procrastinate_job_to_defer_v1]))"""
 
@@ -43,6 +46,10 @@ class Producer:
 
     database: Server
     enqueue: Callable[[Connection], object]
+
+
+def send_receipt(order_id: int, address: str, items: list[str], urgent: bool = False) -> None:
+    """The task, which never runs."""
 
 
 def give_up(failure: Failure) -> None:

@@ -11,7 +11,7 @@
 
 In the first two, pgq_sql runs twice: with a bare task, and with a task that has its own options.
 Celery and Dramatiq run twice: with Redis's defaults, and with Redis syncing each write.
-docs/performance.md lists each library's settings, which its module in harness/task_apps applies.
+bench/README.md lists each library's settings, which its module in harness/task_apps applies.
 """
 
 from __future__ import annotations

@@ -27,11 +27,8 @@ ARGUMENT: Any = json.loads(DOCUMENT) if DOCUMENT else "customer@example.com"
 """The second argument of every call."""
 PROCESSES = int(os.environ["BENCH_PROCESSES"])
 HAS_OPTIONS = bool(int(os.environ["BENCH_OPTIONS"]))
-HAS_RESULT = bool(int(os.environ["BENCH_RESULT"]))
 HAS_TRANSACTION = "BENCH_TRANSACTION" in os.environ
 """If true, pgq_sql's task runs in job.transaction()."""
-IS_URGENT = "BENCH_URGENT" in os.environ
-"""If true, pgq_sql's single jobs have a higher priority than its backlog."""
 AUTOCOMMIT = "BENCH_AUTOCOMMIT" in os.environ
 """If true, procrastinate saves the round trips of BEGIN and COMMIT."""
 SLOTS = 16

@@ -1,4 +1,4 @@
-"""A typed task of pgq_sql, which is bare or has options, a result or a transaction.
+"""A typed task of pgq_sql, which is bare or has options or a transaction.
 
 The worker has default settings, except for the concurrency of sleeping handlers.
 """
@@ -21,12 +21,6 @@ def give_up(failure: Failure) -> None:
     """The follow-up task, which never runs."""
 
 
-def handle_with_result(number: int, address: str) -> dict[str, int]:
-    """Run the handler, and return a value for the worker to store."""
-    job.handle(number, address)
-    return {"receipt": number}
-
-
 def handle_in_transaction(number: int, address: str) -> None:
     """Run the handler in the transaction that acks the job."""
     with current_job().transaction():
@@ -38,7 +32,7 @@ def handle_document(number: int, document: dict[str, Any]) -> None:
     job.handle(number, cast("str", document))
 
 
-handler: Callable[[int, Any], object] = handle_with_result if job.HAS_RESULT else job.handle
+handler: Callable[[int, Any], object] = job.handle
 if job.HAS_TRANSACTION:
     handler = handle_in_transaction
 if job.DOCUMENT:
@@ -47,7 +41,6 @@ if job.HAS_OPTIONS:
     task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(handler)
 else:
     task = tasks.task(queue="bench", timeout=job.TIMEOUT)(handler)
-single = task.using(priority=10) if job.IS_URGENT else task
 
 
 def install() -> None:
@@ -56,7 +49,7 @@ def install() -> None:
 
 def enqueue(number: int) -> None:
     """Enqueue one job."""
-    single.enqueue(number, job.ARGUMENT)
+    task.enqueue(number, job.ARGUMENT)
 
 
 def fill(jobs: int) -> None:

@@ -33,6 +33,7 @@ received. In {asynchronous: failovers} failovers, usually with lag, it lost
 {asynchronous: committed acks lost} acks. Neither may issue a job id or a token twice. Workers
 resumed within {seconds until all workers resumed, maximum} s.
 """
+# The lost jobs are not listed, because a standby that lost none has not lagged.
 MAY_BE_ZERO = (
     "synchronous: jobs whose commit got no response",
     "asynchronous: committed acks lost",

@@ -1,4 +1,4 @@
-"""Tests every supported major version of PostgreSQL.
+"""Tests the major versions of PostgreSQL that are installed.
 
 Each version runs the SQL tests, the installation tests, and short forms of the `sequences` and
 `histories` experiments. A queue with jobs in progress is also dumped from each version and restored

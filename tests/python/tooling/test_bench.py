@@ -8,19 +8,24 @@ from dataclasses import replace
 import pytest
 
 from bench import instructions
-from bench.harness import contenders, node, task_queues
+from bench.harness import contenders, migration, node, task_queues
 from bench.harness.pgbench import pgbench
 from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import headlines, layout, page, results, tables
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS, commands, commits, cost, distance
+from bench.scenarios import SCENARIOS, commands, commits, upgrades
 
 
 @pytest.fixture(scope="module")
 def bench_server():
     with Server.temporary() as server:
         yield server
+
+
+def store(root, name, rounds, release="0.1.0"):
+    about = {"release": release, "machine": "2 CPUs", "versions": "PostgreSQL 18"}
+    results.save(root, name, {"environment": about, "rounds": rounds})
 
 
 def test_generated_pages_are_current():
@@ -35,53 +40,54 @@ def test_stored_results_belong_to_scenarios():
 def test_each_line_of_the_pages_names_a_row_and_stands_once():
     rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
     lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
-    assert set(lines) | {(line.scenario, line.work) for line in layout.CONTESTS} <= rows
-    assert set(layout.HEADLINES) <= {case.name for case in distance.CASES}
+    assert (
+        set(lines) | {(line.scenario, line.work) for line in layout.CONTESTS + layout.HEADLINES}
+        <= rows
+    )
     assert len(set(lines)) == len(lines)
 
 
 def test_report_combines_runs_and_shows_losses(tmp_path):
     rounds = [{"pgq_sql": n, "pgmq": 100} for n in (50, 90, 60)]
-    results.save(tmp_path, "life-1", {"environment": "Monday.", "rounds": rounds})
+    store(tmp_path, "life-1", rounds)
     rounds = [{"fifo": n, "fifo, empty": 2} for n in (3, 2, 5)]
-    results.save(tmp_path, "held-group", {"environment": "Tuesday.", "rounds": rounds})
+    store(tmp_path, "held-group", rounds)
     rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker, 1 queue": 20}]
-    results.save(tmp_path, "idle", {"environment": "Wednesday.", "rounds": rounds})
+    store(tmp_path, "idle", rounds)
     page.write(tmp_path)
 
     text = (tmp_path / "docs/performance.md").read_text()
     assert {
         "| Enqueue, claim and ack 1 job (jobs/s) | 60.0 | 100 |",
         "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00"
-        " | 1.5 (1.0 to 2.5) |",
+        " | ≈ 1.5 (1.0 to 2.5) |",
     } <= set(text.splitlines())
-    assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
-    assert ": single jobs in SQL are faster with pgmq.\n" in (tmp_path / "README.md").read_text()
     plots = {f"plots/{path.name}" for path in (tmp_path / "docs/plots").iterdir()}
-    assert (
-        plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
-    )
+    assert plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png"}
 
 
-def test_readme_names_only_other_libraries_that_are_measurably_ahead(tmp_path):
-    others = {"Celery": 1000, "Dramatiq": 800, "procrastinate": 300, commands.THREADS.name: 2000}
+def test_readme_shows_medians_of_other_libraries_and_their_origin(tmp_path):
+    others = {"Celery": 1000, "Dramatiq": 750, commands.THREADS.name: 2000}
     rounds = [
         {f"{name}, {commands.RATE}": n for name, n in {"pgq_sql": ours, **others}.items()}
-        for ours in (700, 900)
+        for ours in (700, 850, 900)
     ]
-    results.save(tmp_path, "commands", {"environment": "", "rounds": rounds})
-    summary = headlines.summary(results.load(tmp_path))
-    assert [name for name in others if name in summary] == ["Celery"]
+    store(tmp_path, "commands", rounds)
+    assert {
+        "| Work | pgq_sql | Celery | Dramatiq |",
+        "| Throughput of a backlog (jobs/s) | 850 | 1,000 | ≈ 750 |",
+        "Medians of 3 rounds with release 0.1.0, on 2 CPUs.",
+    } <= set(headlines.summary(results.load(tmp_path)).splitlines())
 
 
-def test_slow_commits_are_published_with_their_control_and_durations(tmp_path):
-    names = commits.RATE, commits.MEDIAN, commits.P99, commits.SECONDS, commits.OFFERED_SECONDS
-    values = {"pgq_sql": (900, 12, 30, 15, 4), commits.CONTROL: (1000, 11, 20, 6, 4)}
+def test_slow_commits_are_published_with_their_control(tmp_path):
+    names = commits.RATE, commits.MEDIAN, commits.P99
+    values = {"pgq_sql": (900, 12, 30), commits.CONTROL: (1000, 11, 20)}
     figures = {f"{who}, {name}": values[who][n] for who in values for n, name in enumerate(names)}
-    results.save(tmp_path, "commits-10ms-paused", {"environment": "", "rounds": [figures]})
-    results.save(tmp_path, "commits-3ms-procrastinate", {"environment": "", "rounds": [{}]})
+    store(tmp_path, "commits-10ms-4-workers", [figures])
+    store(tmp_path, "commits-3ms-procrastinate", [{}])
     text, _ = page.render(tmp_path).values()
-    assert "| Paused | 900 (1,000) | 0.90 | 12.0 (11.0) | 30.0 (20.0) | 15 + 4 (6 + 4) |" in text
+    assert "| 4 workers | 900 (1,000) | 0.90 | 12.0 (11.0) | 30.0 (20.0) |" in text
     assert re.findall(r"Commits of (\d+) ms", text) == ["10"]
 
 
@@ -106,47 +112,31 @@ def test_lost_or_repeated_receipt_fails_the_run(bench_server):
         commits.verify_receipts(database)
 
 
-def test_remote_workers_are_published_with_their_best_settings(tmp_path):
-    variants = {"pgq_sql": 50, "Celery, one": 40, "Celery, other": 60}
-    for name, figures in {
-        "backlog": variants | {distance.IDEAL: 100},
-        "mixed": variants | {distance.IDEAL: 0},
-        "transaction": {"pgq_sql": 60, distance.HAND_WRITTEN.name: 70},
-    }.items():
-        results.save(tmp_path, f"distance-{name}", {"environment": "", "rounds": [figures]})
+def test_upgrade_is_published_with_the_faults_of_every_round(tmp_path):
+    figures = {upgrades.RELEASE: 7, migration.CALL_COUNT: 500, migration.BEFORE: 20}
+    rounds = [
+        figures | {migration.DURATION: seconds, migration.DURING: ms, migration.FAULTS: faults}
+        for seconds, ms, faults in [(2, 900, 0), (1, 100, 3), (4, 200, 0)]
+    ]
+    store(tmp_path, "upgrade-previous", rounds)
     text, _ = page.render(tmp_path).values()
-    assert {
-        "| Backlog: slot use (%) | 50 | 60 |  |  | 100 |",
-        "| Mixed jobs: p99 wait (ms ↓) | 50 | 40 |  |  | 0 |",
-        "| With `job.transaction()` (%) | 60 |  |  |  | 70 (loop) |",
-    } <= set(text.splitlines())
-
-
-def test_ideal_queue_gives_each_job_the_first_free_slot():
-    assert distance.ideal_waits({0: 10, 1: 3, 2: 1, 4: 1, 7: 1}, slots=2) == [0, 0, 2, 1, 0]
+    assert "| 0007 | 1.00 to 4.00 | 20.0 to 20.0 | 100 to 900 | 1,500 | 3 |" in text
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["transaction", "mixed", "urgent"])
-def test_remote_workers_are_measured(bench_server, name, monkeypatch):
-    monkeypatch.setattr(distance, "WARM_UP", 0)
-    [case] = (each for each in distance.CASES if each.name == f"distance-{name}")
-    skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
-    expected = {each.name for each in case.contenders if each.library.name not in skipped}
-    assert set(distance.measure(case, bench_server, QUICK_SCALE)) - {distance.IDEAL} == expected
+def test_upgrade_is_measured(bench_server):
+    figures = upgrades.SCENARIOS[0].measure(bench_server, QUICK_SCALE)
+    assert figures[migration.CALL_COUNT] > 0
+    assert figures[migration.FAULTS] == 0
 
 
-def test_versions_and_settings_that_all_runs_share_stand_once(tmp_path):
-    for name, release in ("life-1", "0.8"), ("wal", "0.9"):
-        about = f"Rounds: 3. Versions: Node.js 22.1, pgq_sql {release}. Settings: fsync on."
-        results.save(tmp_path, name, {"environment": about, "rounds": []})
+def test_table_names_each_release_and_number_of_rounds(tmp_path):
+    figures = {"pgq_sql": 1, "pgmq": 2}
+    store(tmp_path, "life-1", [figures], release="0.8.0")
+    store(tmp_path, "claim-1", [figures] * 3, release="0.9.0")
     text, _ = page.render(tmp_path).values()
-    assert text.strip().split("\n\n")[-4:] == [
-        "Versions in all runs: Node.js 22.1.",
-        "Settings in all runs: fsync on.",
-        "life-1: Rounds: 3. Versions: pgq_sql 0.8.",
-        "wal: Rounds: 3. Versions: pgq_sql 0.9.",
-    ]
+    assert "1 or 3 rounds with release 0.8.0 or 0.9.0: `make bench ARGS='--only life-1 " in text
+    assert text.count("PostgreSQL 18") == 1
 
 
 def test_published_ratios_have_two_significant_digits():
@@ -155,39 +145,26 @@ def test_published_ratios_have_two_significant_digits():
     assert " ".join(map(tables.ratio, values)) == expected
 
 
-def cost_result(peer_values, control):
-    """Return a result in which pgq_sql's server takes 2 ms per job at 10 jobs/s."""
-    row = cost.ROWS[0]
-    load = {f"{cost.BUSY}, {minute.name}": 40 for minute in cost.MINUTES}
-    rounds = [{row.ours: 2, row.against: n, row.control: control, **load} for n in peer_values]
-    return {"environment": "", "rounds": rounds}
-
-
 @pytest.mark.parametrize(
-    ("peer_values", "control", "shown", "behind"),
+    ("peer_values", "cell", "is_ahead"),
     [
-        ([3, 3, 3], 2.1, True, False),
-        ([1, 1, 1], 2.1, True, True),
-        ([1, 1, 1], 1, False, False),
-        ([1, 1, 1], 4, False, False),
-        ([1, 1, 3], 2.1, False, False),
+        ([100, 100, 100], "100", False),
+        ([300, 300, 300], "300", True),
+        ([205, 205, 205], "≈ 205", False),
+        ([300, 300, 100], "≈ 300", False),
     ],
 )
-def test_only_a_measurable_difference_is_published(tmp_path, peer_values, control, shown, behind):
-    results.save(tmp_path, "cost", cost_result(peer_values, control))
-    page.write(tmp_path)
-    text, _ = page.render(tmp_path).values()
-    assert ("| 10 jobs/s (ms/job ↓) | 2.00 |" in text) == shown
-    assert (tmp_path / "docs/plots/server_cpu.png").exists() == shown
-    assert ("no measurable difference" in text) != shown
-    [row] = results.comparisons(results.load(tmp_path))
-    assert row.peer_is_ahead == behind
+def test_tie_is_shown_and_is_no_lead(tmp_path, peer_values, cell, is_ahead):
+    store(tmp_path, "enqueue", [{"bare": 200, "pgmq": n} for n in peer_values])
+    text, readme = page.render(tmp_path).values()
+    assert f"| Enqueue 1 job (jobs/s) | 200 | {cell} |" in text
+    assert ("faster with pgmq" in readme) == is_ahead
 
 
-@pytest.mark.parametrize(("peer", "verdict"), [(4, "met"), (1, "missed")])
-def test_output_shows_the_control_and_whether_a_target_is_met(peer, verdict):
-    [row] = results.comparisons({"cost": cost_result([peer], control=2.5)})
-    assert tables.output_line(row).endswith(f"| 0.80 to 0.80 | 1.0, {verdict} |")
+@pytest.mark.parametrize(("peer", "verdict"), [(1, "met"), (4, "missed")])
+def test_output_shows_whether_a_target_is_met(peer, verdict):
+    [row] = results.comparisons({"claim-1": {"rounds": [{"pgq_sql": 2, "pgmq": peer}]}})
+    assert tables.output_line(row).endswith(f"| 1.0, {verdict} |")
 
 
 def test_instructions_are_counted_with_widened_constants():
@@ -211,19 +188,17 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario",
-    [each for each in SCENARIOS if each not in commits.SCENARIOS + distance.SCENARIOS],
+    [each for each in SCENARIOS if each not in commits.SCENARIOS + upgrades.SCENARIOS],
     ids=lambda scenario: scenario.name,
 )
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     monkeypatch.setattr(node, "version", lambda: None)
-    expected = {
-        name for row in scenario.rows for name in (row.ours, row.against, row.control) if name
-    }
+    expected = {name for row in scenario.rows for name in (row.ours, row.against)}
     skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
     skipped |= set(node.PACKAGES)
     expected = {name for name in expected if name.partition(",")[0] not in skipped}
     measured = scenario.measure(bench_server, QUICK_SCALE)
-    assert {name for name in measured if not name.startswith(cost.BUSY)} == expected
+    assert set(measured) == expected
 
 
 @pytest.mark.slow
