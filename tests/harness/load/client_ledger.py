@@ -29,7 +29,7 @@ class ClientLedger(Ledger):
     claims: list[tuple[int, int, int]] = field(default_factory=list)
     """The number, job id and token of each lease."""
     acked: dict[int, int] = field(default_factory=dict)
-    """The token of each ack that the server acknowledged, by job number."""
+    """The token of the first ack that the server acknowledged, by job number."""
 
     def next_numbers(self, count):
         with self.lock:
@@ -41,7 +41,9 @@ class ClientLedger(Ledger):
 
     def record_acks(self, jobs):
         with self.lock:
-            self.acked.update((job.payload, job.token) for job in jobs)
+            for job in jobs:
+                # A second ack must not hide that the job ran again after the first.
+                self.acked[job.payload] = min(job.token, self.acked.get(job.payload, job.token))
 
     def violations(self, stored, effects):
         """Counts what must not happen even on a server that loses its latest commits."""

@@ -30,8 +30,9 @@ A synchronous standby must lose nothing: it had {synchronous: jobs committed} jo
 {synchronous: failovers} failovers. An asynchronous standby loses the commits that it has not
 received. In {asynchronous: failovers} failovers, usually with lag, it lost
 {asynchronous: committed jobs lost} of {asynchronous: jobs committed} jobs, and
-{asynchronous: committed acks lost} acks. Neither may issue a job id or a token twice. Workers
-resumed within {seconds until all workers resumed, maximum} s.
+{asynchronous: jobs run again after a committed ack} jobs ran again because it lost their acks.
+Neither may issue a job id or a token twice. Workers resumed within
+{seconds until all workers resumed, maximum} s.
 """
 # The lost jobs are not listed, because a standby that lost none has not lagged.
 MAY_BE_ZERO = (

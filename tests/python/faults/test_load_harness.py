@@ -1,6 +1,7 @@
 """The load harness records outcomes correctly and detects each kind of violation."""
 
 import random
+from types import SimpleNamespace
 
 import psycopg
 import pytest
@@ -114,3 +115,13 @@ def test_the_audit_detects_wrong_outcomes(conn, database):
 
     totals = settle_audit.totals(conn)
     assert (totals.stale_accepted, totals.valid_rejected) == (1, 1)
+
+
+@pytest.mark.parametrize(("acked_tokens", "repeated"), [({2}, 0), ({1}, 1), ({1, 2}, 1)])
+def test_the_ledger_notices_a_run_after_an_ack(acked_tokens, repeated):
+    ledger = ClientLedger()
+    for token in (1, 2):
+        job = SimpleNamespace(payload=7, job_id=1, token=token)
+        ledger.record_claims([job])
+        ledger.record_acks([job] if token in acked_tokens else [])
+    assert ledger.losses(stored=[], effects=[7])["jobs run again after a committed ack"] == repeated
