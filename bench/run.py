@@ -67,7 +67,7 @@ def parse_options() -> argparse.Namespace:
         nargs="+",
         type=matching,
         metavar="SCENARIO",
-        help="names or shell patterns: "
+        help=f"groups ({', '.join(GROUPS)}), or names or shell patterns: "
         + ", ".join(each.name + "*" * each.long for each in SCENARIOS),
     )
     parser.add_argument("--long", action="store_true", help="include the scenarios marked *")

@@ -24,7 +24,8 @@ nothing, but records before release 0011 lack some of the counts that show this.
 [Performance](performance.md).
 
 `make lab` runs every experiment and regenerates this page. Add `--no-save` to the arguments of one
-experiment to keep its record. A seed repeats the random choices but not the interleaving, so counts
+experiment to leave its record unchanged.
+A seed repeats the random choices but not the interleaving, so counts
 vary. `--commit-ms` and `--round-trip-ms` simulate a remote server.
 
 Workers with the [production guide's](howto/production.md) command
