@@ -1,16 +1,18 @@
 """Runs a healthy system through bursts, rollouts and an upgrade, and expects no warning.
 
-Three `pgq worker` programs with the options of the production guide run tasks that always succeed:
-in threads, in child processes and as coroutines. They begin with the package and the schema of the
-previous release. The experiment then follows the upgrade guide: it rolls out the current package,
-and migrates the schema. It ends with a second rollout, and a pause in which the workers close their
-surplus connections.
+Sixteen `pgq worker` programs with the options of the production guide run tasks that always
+succeed: in threads, in child processes and as coroutines. Each serves ten of the twenty queues,
+which have a week of history. They begin with the package and the schema of the previous release.
+The experiment then follows the upgrade guide: it rolls out the current package, and migrates the
+schema. It ends with a second rollout, and a pause in which the workers close their surplus
+connections.
 
 A producer enqueues five jobs a second throughout. Two bursts follow each step. In each, eight
 producers commit single jobs as fast as they can for four seconds. The jobs of the second burst have
 a delay, so that the workers are idle during it.
 
-The experiment calls `doctor()` with pauses of a second, and reads the workers' logs at the end.
+Meanwhile, the experiment calls `doctor()`, collects the queues' metrics and requests the
+dashboard's pages, all with the current package. It reads the workers' logs at the end.
 """
 
 import re
@@ -19,27 +21,31 @@ import sys
 import tempfile
 import threading
 import time
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from datetime import timedelta
-from itertools import cycle
+from itertools import cycle, islice
 from pathlib import Path
 
 import psycopg
 from psycopg.types.json import Jsonb
 
+from bench import history
 from bench.harness.baseline import COMMITS, extract_old_package
 from bench.harness.delays import Delays
+from bench.scenarios.payloads import document
 from harness.load import healthy_app
+from harness.load.monitoring import Monitoring
 from harness.load.worker_process import WorkerProcess, guide_command, shut_down
 from lab.environment import describe, private_server
 from lab.records import Outcome
 from support.postgres.servers import ROOT, wait_until
 
 SUMMARY = """
-{jobs} jobs must succeed in one attempt. Neither the workers' logs nor any of {calls of `doctor`}
-calls of `doctor` may warn.
+{workers} workers serve {queues} queues with {done jobs at the start} done jobs. {jobs} jobs with
+payloads of {bytes per payload} bytes must succeed in one attempt. Neither the workers' logs nor any
+of {calls of `doctor`} calls of `doctor` may warn. None of {scrapes of metrics} scrapes of metrics
+and {pages} pages of the dashboard may fail; the slowest page took {seconds of the slowest page} s.
 """
 DELAYS = True
 PRODUCERS = 8
@@ -51,12 +57,18 @@ COMMANDS = {
     "processes": guide_command(f"{healthy_app.__name__}:blocking"),
     "coroutines": guide_command(f"{healthy_app.__name__}:coroutines", processes=False),
 }
-TASKS = {"mails": healthy_app.send.name, "hooks": healthy_app.call.name}
+BATCHES = [
+    ("threads", "processes", "coroutines", "coroutines"),
+    ("threads", "threads", "coroutines", "coroutines"),
+] * 2
+"""The workers that a rollout replaces together."""
+QUEUES = list(healthy_app.TASKS)
+DONE_JOBS = 1_000_000
+PAYLOAD_BYTES = (500, 2000, 20_000)
 
 CREATE_QUEUE = """select pgq_sql.create_queue(
   %s, keep_done => '7 days', options => '{"retry_for": "1 day", "max_crashes": 6}')"""
-ENQUEUE = "select job_id from pgq_sql.enqueue(%s, '{}', headers => %s, delay => %s)"
-FINDINGS = "select finding, subject from pgq_sql.doctor() where severity in ('warning', 'error')"
+ENQUEUE = "select job_id from pgq_sql.enqueue(%s, %s, headers => %s, delay => %s)"
 
 
 def run(options):
@@ -71,7 +83,8 @@ def run(options):
         system.roll_out(extract_old_package(folder, previous))
         with ThreadPoolExecutor() as pool:
             stop = threading.Event()
-            threads = [pool.submit(system.produce, stop, 0.2), pool.submit(system.monitor, stop)]
+            threads = [pool.submit(system.produce, stop, 0.2)]
+            threads += [pool.submit(loop, stop) for loop in system.monitoring.loops]
             try:
                 system.roll_out(ROOT / "python")
                 system.run_bursts()
@@ -102,41 +115,49 @@ class System:
         self.workers, self.failed_workers = [], []
         self.versions = set()
         self.job_ids = []
-        self.findings = Counter()
-        self.doctor_calls = 0
-        for queue in TASKS:
+        self.monitoring = Monitoring(dsn, QUEUES[0])
+        self.payloads = [f'{{"document": {document(size)}}}' for size in PAYLOAD_BYTES]
+        for queue in QUEUES:
             self.conn.execute(CREATE_QUEUE, [queue])
+        self.fill_history()
+
+    def fill_history(self):
+        # In a new installation, the ids and the versions of queues both count from 1.
+        queue_ids = [1 + n % len(QUEUES) for n in range(1000)]
+        self.conn.execute(history.FILL, {"jobs": DONE_JOBS, "queue_ids": queue_ids})
+        self.conn.execute("select setval('pgq_sql.job_id_seq', %s)", [DONE_JOBS])
+        self.conn.execute("vacuum analyze")
 
     def value(self, query, *values):
         return self.conn.execute(query, values).fetchone()[0]
 
     def roll_out(self, package):
-        """Starts workers with the package in this folder, and then stops the earlier workers."""
-        began, earlier = self.value("select now()"), self.workers
-        self.workers = [
-            self.stack.enter_context(
-                WorkerProcess(command, self.dsn, name, self.folder, PYTHONPATH=str(package))
+        """Replaces each batch of workers with ones that use the package in this folder."""
+        earlier, self.workers = iter(self.workers), []
+        for batch in BATCHES:
+            self.start_workers(batch, package)
+            self.failed_workers += shut_down(list(islice(earlier, len(batch))))
+
+    def start_workers(self, kinds, package):
+        began = self.value("select now()")
+        for kind in kinds:
+            name = f"{kind}-{len(self.workers)}"
+            worker = WorkerProcess(
+                COMMANDS[kind], self.dsn, name, self.folder, PYTHONPATH=str(package)
             )
-            for name, command in COMMANDS.items()
-        ]
+            self.workers.append(self.stack.enter_context(worker))
         started = "select array(select version from pgq_sql.workers where first_seen_at > %s)"
-        wait_until(lambda: len(self.value(started, began)) == len(COMMANDS), TIMEOUT)
+        wait_until(lambda: len(self.value(started, began)) == len(kinds), TIMEOUT)
         self.versions.update(self.value(started, began))
-        self.failed_workers += shut_down(earlier)
 
     def produce(self, stop, pause=0, delay=None):
-        tasks = cycle(TASKS.items())
+        queues, payloads = cycle(QUEUES), cycle(self.payloads)
         with psycopg.connect(self.dsn, autocommit=True) as conn:
             while not stop.wait(pause):
-                queue, task = next(tasks)
-                (job_id,) = conn.execute(ENQUEUE, [queue, Jsonb({"task": task}), delay]).fetchone()
+                queue = next(queues)
+                values = [queue, next(payloads), Jsonb({"task": queue}), delay]
+                (job_id,) = conn.execute(ENQUEUE, values).fetchone()
                 self.job_ids.append(job_id)
-
-    def monitor(self, stop):
-        with psycopg.connect(self.dsn, autocommit=True) as conn:
-            while not stop.wait(1):
-                self.findings.update(conn.execute(FINDINGS))
-                self.doctor_calls += 1
 
     def run_bursts(self):
         for delay in (None, timedelta(seconds=BURST_SECONDS)):
@@ -160,18 +181,29 @@ class System:
         assert re.search(r"\bINFO\b", logs), f"the logs name no levels:\n{logs}"
         warnings = re.findall(r"(?m)^.*\b(?:WARNING|ERROR|CRITICAL)\b.*", logs)
         done = "select count(*) from pgq_sql.done_jobs where job_id = any (%s) and attempt = 1"
+        monitoring = self.monitoring
         figures = {
+            "workers": len(self.workers),
+            "queues": len(QUEUES),
+            "done jobs at the start": DONE_JOBS,
+            "bytes per payload": f"{min(PAYLOAD_BYTES):,} to {max(PAYLOAD_BYTES):,}",
             "jobs": len(self.job_ids),
             "versions that the workers reported": len(self.versions),
-            "calls of `doctor`": self.doctor_calls,
+            "calls of `doctor`": monitoring.doctor_calls,
+            "scrapes of metrics": monitoring.scrapes,
+            "pages": len(monitoring.page_seconds),
+            "seconds of the slowest page": round(max(monitoring.page_seconds), 1),
         }
         violations = {
             "jobs that did not succeed in one attempt": (
                 len(self.job_ids) - self.value(done, self.job_ids)
             ),
-            "warnings and errors of `doctor`": self.findings.total(),
+            "warnings and errors of `doctor`": monitoring.findings.total(),
+            "scrapes that failed": monitoring.failed_scrapes,
+            "pages that failed or timed out": len(monitoring.failed_pages),
             "warnings and errors in the workers' logs": len(warnings),
             "workers that failed": len(self.failed_workers),
         }
-        details = [*self.findings.items(), *warnings, *(w.describe() for w in self.failed_workers)]
+        details = [*monitoring.findings.items(), *monitoring.failed_pages, *warnings]
+        details += [worker.describe() for worker in self.failed_workers]
         return Outcome(server, figures, violations, list(map(str, details)))
