@@ -22,12 +22,12 @@ def table(results: dict[str, Result]) -> str:
     """Return the tables of the stored set-ups."""
     parts = []
     for commit_ms in commits.COMMIT_MS:
+        setups = {setup.scenario_name(commit_ms): setup for setup in commits.SETUPS}
         body = [
-            _line(setup, name, result)
-            for setup in commits.SETUPS
+            _line(setup, name, results[name])
+            for name, setup in setups.items()
             # The rounds of a library that was skipped are empty.
-            if (result := results.get(name := setup.scenario_name(commit_ms)))
-            and all(result["rounds"])
+            if name in results and all(results[name]["rounds"])
         ]
         if body:
             parts.append(tables.table([f"Commits of {commit_ms} ms"], COLUMNS, body))
