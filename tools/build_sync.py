@@ -23,7 +23,6 @@ NAMES = {
     "AsyncPool": "Pool",
     "AsyncPortableConnection": "PortableConnection",
     "async_check_loop_for": "check_loop_for",
-    "async_cooperative": "cooperative",
     "async_current_caller": "current_caller",
     "async_default_of": "default_of",
     "async_evaluated": "evaluated",

@@ -6,19 +6,15 @@ import asyncio
 import inspect
 import threading
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast
 
 import psycopg
 
-from .._db import _gevent, _proactor
-from .._db._conninfo import AnyConnection
-from .._db._socket_abort import AbortableConnection
+from .._db import _proactor
 
-P = ParamSpec("P")
 T = TypeVar("T")
 
 if TYPE_CHECKING:
@@ -34,34 +30,6 @@ def sleep(seconds: float) -> None:
 
 
 async_sleep = asyncio.sleep
-
-
-def cooperative(function: Callable[P, T], conn: AnyConnection | None = None) -> Callable[P, T]:
-    """Return a form of a function that lets gevent's other greenlets run while psycopg waits.
-
-    `conn` is the connection that the function uses. It is closed if the caller is interrupted.
-
-    The function must leave no row locked. Another greenlet's own query could wait for that lock,
-    and would block the whole process, including the greenlet that must commit.
-    """
-    if not _gevent.psycopg_blocks_others():
-        return function
-
-    def call(*arguments: P.args, **keywords: P.kwargs) -> T:
-        work = partial(function, *arguments, **keywords)
-        if conn is None:
-            return _gevent.in_native_thread(work)
-        with AbortableConnection(conn) as abortable:
-            return _gevent.in_native_thread(work, partial(abortable.abort, immediately=True))
-
-    return call
-
-
-def async_cooperative(
-    function: Callable[P, Awaitable[T]], _conn: AnyConnection | None = None
-) -> Callable[P, Awaitable[T]]:
-    """Return the function, because an async connection waits in its event loop."""
-    return function
 
 
 def current_caller() -> object:

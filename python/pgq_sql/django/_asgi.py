@@ -9,8 +9,8 @@ from asgiref.sync import async_to_sync
 from django.http import HttpRequest, HttpResponse
 from starlette.types import ASGIApp, Message, Scope
 
-from .._db import _gevent
 from ..web._common._blocking import WITHOUT_LOOP
+from . import _gevent
 
 
 def public_path(request: HttpRequest) -> str:

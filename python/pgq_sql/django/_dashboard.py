@@ -20,9 +20,8 @@ from django.utils.module_loading import import_string
 from django.views.decorators.csrf import csrf_exempt
 from starlette.authentication import SimpleUser, UnauthenticatedUser
 
-from .._db import _gevent
 from ..web import create_app
-from . import _asgi, _settings
+from . import _asgi, _gevent, _settings
 from ._permissions import ACTIONS, is_permitted
 
 

@@ -1,7 +1,5 @@
 """Under gevent, the dashboard neither fails nor blocks the site's other requests."""
 
-import pytest
-
 SETTINGS = """
 INSTALLED_APPS = ["pgq_sql.django"]
 ALLOWED_HOSTS = ["testserver"]
@@ -66,12 +64,10 @@ assert status_of(form) == 303
 """
 
 
-# Django itself does not work if it is imported before gevent patches.
-@pytest.mark.parametrize("first", ["", pytest.param("import pgq_sql.web", marks=pytest.mark.slow)])
-def test_the_site_runs_queries_while_a_page_waits(project, client, first):
+def test_the_site_runs_queries_while_a_page_waits(project, client):
     project.write("settings.py", SETTINGS)
 
-    done = project.python("-c", first + PROGRAM, env={"DJANGO_SETTINGS_MODULE": "settings"})
+    done = project.python("-c", PROGRAM, env={"DJANGO_SETTINGS_MODULE": "settings"})
 
     assert "Traceback" not in done.stderr
     assert client.resume_queue("q")

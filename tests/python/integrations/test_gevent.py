@@ -1,4 +1,4 @@
-"""Under gevent, the synchronous client lets other greenlets run while it waits."""
+"""The synchronous client works under gevent, whether that patches before or after the imports."""
 
 import os
 import subprocess
@@ -10,21 +10,23 @@ from support.postgres.servers import ROOT
 from support.worker.resources import WAIT_TIMEOUT
 
 PROGRAM = ROOT / "tests/support/apps/gevent_app.py"
-SCENARIOS = (
-    "own_connections",
-    "callers_pool",
-    "export",
-    "killed_call",
-    "connect",
-    "wait",
-    "ended_session",
+SCENARIOS = ("wait", "ended_session", "inside_transactions", "more_calls_than_connections")
+# These need a psycopg that lets other greenlets run, as it does if gevent has patched first.
+WAITING_FOR_THE_SERVER = ("own_connections", "callers_pool", "export", "killed_call", "connect")
+
+
+@pytest.mark.parametrize(
+    ("patched", "scenario"),
+    [
+        *[("after", scenario) for scenario in SCENARIOS],
+        ("before", "own_connections"),
+        *[
+            pytest.param("before", scenario, marks=pytest.mark.slow)
+            for scenario in (*SCENARIOS, *WAITING_FOR_THE_SERVER[1:])
+        ],
+    ],
 )
-
-
-@pytest.mark.parametrize("scenario", SCENARIOS)
-# If gevent patches before the imports, psycopg itself lets the other greenlets run.
-@pytest.mark.parametrize("patched", ["after", pytest.param("before", marks=pytest.mark.slow)])
-def test_a_call_blocks_no_other_greenlet(database, patched, scenario):
+def test_concurrent_greenlets_finish(database, patched, scenario):
     done = subprocess.run(
         [sys.executable, PROGRAM, patched, scenario],
         env=os.environ | {"PGQ_DSN": database},

@@ -1,7 +1,7 @@
 """Uses the client under gevent. The arguments are `before` or `after`, and a scenario's name.
 
 The first argument says whether gevent patches before or after the imports and the creation of the
-client. In each scenario, a greenlet waits for something that only another greenlet can provide.
+client. If it patches after them, psycopg blocks the process while it waits for the server.
 """
 
 # ruff: noqa: E402
@@ -103,6 +103,24 @@ def connect():
 def wait():
     with suppress(WaitTimeout):
         client.wait(client.enqueue("q", 1).job_id, timeout=0.5)
+
+
+def inside_transactions():
+    """A switch to another greenlet would let that one block the process on the advisory lock."""
+
+    def request():
+        with psycopg.connect(DSN) as conn, Client(DSN) as own:
+            conn.execute("set lock_timeout = '5 s'")
+            conn.execute("select pg_advisory_xact_lock(1)")
+            own.enqueue("q")
+
+    gevent.joinall([gevent.spawn(request) for _ in range(2)], raise_error=True)
+
+
+def more_calls_than_connections():
+    calls = [gevent.spawn(client.enqueue, "q", number) for number in range(20)]
+    for number, call in enumerate(calls):
+        assert client.get_job(call.get().job_id).payload == number
 
 
 def ended_session():

@@ -12,7 +12,6 @@ from ..._db._line_batches import FETCH_ROWS, padded
 from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
 from .._earlier_schemas import has_flags_of_0004, lines_for_release
-from .._variants import async_cooperative
 from .base import BaseClient
 
 BATCH_CHARACTERS = 1 << 19
@@ -44,7 +43,7 @@ class Transferring(BaseClient):
                 await own.execute("set local client_encoding = 'UTF8'")
                 async with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
                     await cursor.execute(*with_literals(padded(text), values))
-                    while lines := await async_cooperative(cursor.fetchmany, own)(FETCH_ROWS):
+                    while lines := await cursor.fetchmany(FETCH_ROWS):
                         for line in filter(None, lines):
                             yield line
 

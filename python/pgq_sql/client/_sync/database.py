@@ -39,7 +39,6 @@ from ..._watched_transactions._session_owners import observe_sessions
 from ..._watched_transactions._uncommitted import note_jobs
 from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
 from ...models import ShardAddress
-from .._variants import cooperative
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
 from .isolation import needs_transaction, queue_transaction, read_committed
@@ -391,12 +390,12 @@ class Database:
         own = None
         try:
             with self._connection() as own:
-                return cooperative(self._fetch_committed, own)(own, text, values)
+                return self._fetch_committed(own, text, values)
         except REFUSALS as refusal:
             if own is None or not own.closed or not may_repeat(refusal):
                 raise
         with self._connection() as own:
-            return cooperative(self._fetch_committed, own)(own, text, values)
+            return self._fetch_committed(own, text, values)
 
     def _fetch_committed(self, own: Connection[Any], text: bytes, values: Values) -> list[Row]:
         # Equivalent to read_committed(), without the cost of a context manager in each call.

@@ -19,7 +19,6 @@ from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from ..._db._conninfo import discard
-from .._variants import cooperative
 
 RECHECK_AFTER = 5.0
 """Seconds until the default is read again through a pooler, which replaces its server sessions."""
@@ -43,8 +42,7 @@ def inspect_session(conn: Connection[Any]) -> Session:
     """Return the session of an idle autocommit connection; query the server unless it is cached."""
     session = _sessions.get(conn)
     if session is None or session.valid_until <= time.monotonic():
-        cursor = Cursor(conn, row_factory=tuple_row)
-        cooperative(cursor.execute, conn)(_INSPECT, prepare=False)
+        cursor = Cursor(conn, row_factory=tuple_row).execute(_INSPECT, prepare=False)
         ((pid, is_default),) = cursor.fetchall()
         behind_pooler = pid != conn.info.backend_pid
         lifetime = RECHECK_AFTER if behind_pooler and is_default else math.inf

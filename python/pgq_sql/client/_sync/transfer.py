@@ -12,7 +12,6 @@ from ..._db._line_batches import FETCH_ROWS, padded
 from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
 from .._earlier_schemas import has_flags_of_0004, lines_for_release
-from .._variants import cooperative
 from .base import BaseClient
 
 BATCH_CHARACTERS = 1 << 19
@@ -43,7 +42,7 @@ class Transferring(BaseClient):
             own.execute("set local client_encoding = 'UTF8'")
             with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
                 cursor.execute(*with_literals(padded(text), values))
-                while lines := cooperative(cursor.fetchmany, own)(FETCH_ROWS):
+                while lines := cursor.fetchmany(FETCH_ROWS):
                     for line in filter(None, lines):
                         yield line
 

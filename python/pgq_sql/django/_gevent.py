@@ -6,13 +6,10 @@ after the application or its server has patched the standard library.
 
 from __future__ import annotations
 
-import selectors
 import sys
 from collections.abc import Callable
 from contextvars import ContextVar, copy_context
 from typing import TypeVar
-
-from psycopg import waiting
 
 T = TypeVar("T")
 
@@ -26,21 +23,10 @@ def shares_thread() -> bool:
     return is_patched is not None and is_patched("select") and not _has_own_thread.get()
 
 
-def psycopg_blocks_others() -> bool:
-    """Return whether psycopg would block other greenlets while it waits for the server.
-
-    psycopg chooses its way of waiting on import. If gevent patches later, as with gunicorn's
-    `--preload`, psycopg still has the original selector.
-    """
-    chosen = getattr(waiting, "DefaultSelector", None)
-    return chosen is not selectors.DefaultSelector and shares_thread()
-
-
-def in_native_thread(function: Callable[[], T], interrupt: Callable[[], None] | None = None) -> T:
+def in_native_thread(function: Callable[[], T]) -> T:
     """Return the result of a function that runs in a new native thread, while other greenlets run.
 
-    If the caller is killed or times out, this calls `interrupt` and waits until the function has
-    ended. Without `interrupt`, the function continues, and its outcome is dropped.
+    If the caller is killed or times out, the function continues, and its outcome is dropped.
     """
     import gevent
     from gevent.threadpool import ThreadPool
@@ -65,11 +51,6 @@ def in_native_thread(function: Callable[[], T], interrupt: Callable[[], None] | 
     pool = ThreadPool(1)
     try:
         pool.spawn(copy_context().run, run).get()
-    except BaseException:
-        if interrupt is not None:
-            interrupt()
-            pool.join()
-        raise
     finally:
         gevent.spawn(end_thread)  # it waits for the thread, which the caller need not do
     if errors:
