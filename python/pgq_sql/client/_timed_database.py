@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from typing import Self
 
-from psycopg import ClientCursor, Error
+from psycopg import ClientCursor, Cursor, Error
 
 from .._db._conninfo import Connection, discard
 from .._db._diagnostics import escaped
@@ -51,7 +51,7 @@ class TimedDatabase(Database):
     @contextmanager
     def _timed_transaction(self, own: Connection) -> Iterator[None]:
         with queue_transaction(own):
-            own.execute(self._set_timeout, prepare=False)
+            Cursor(own).execute(self._set_timeout, prepare=False)
             yield
 
     def _fetch_committed(self, own: Connection, text: bytes, values: Values) -> list[Row]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from psycopg import AsyncConnection
+from psycopg import AsyncConnection, AsyncCursor, Cursor
 from psycopg.errors import InvalidParameterValue
 
 from ..._db._conninfo import AnyConnection
@@ -28,13 +28,14 @@ async def accepted_setup(job: HeldJob, conn: AnyConnection) -> str:
 
 
 async def _try(conn: Any, statement: str) -> bool:
+    # The connection's own cursor class may be a tracer's, which can corrupt a statement in bytes.
     try:
         if isinstance(conn, AsyncConnection):
             async with conn.transaction():
-                await conn.execute(statement.encode(), prepare=False)
+                await AsyncCursor(conn).execute(statement.encode(), prepare=False)
         else:
             with conn.transaction():
-                conn.execute(statement.encode(), prepare=False)
+                Cursor(conn).execute(statement.encode(), prepare=False)
     except InvalidParameterValue:
         return False
     return True
