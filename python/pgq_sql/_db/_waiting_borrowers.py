@@ -5,13 +5,11 @@ from __future__ import annotations
 import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from concurrent.futures import Future
-from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from . import _fork
 from ._server_warnings import log
 
 CONNECT_INTERVAL = 0.5
@@ -46,24 +44,19 @@ class Request:
     """The thread or the asyncio task."""
     wakeup: Future[None] | None = None
     made_at: float = field(default_factory=time.monotonic)
-    has_waited: bool = False
     has_connection: bool = False
 
 
 class WaitingBorrowers:
-    """The requests of pools whose connections are interchangeable. Any thread may use it.
+    """The requests of one pool. Any thread may use it.
 
     Requests are served in their order. A handler that returns a connection would otherwise take it
     again for its next job, until the others had given up.
     """
 
-    def __init__(self) -> None:
-        self.idle_lists: dict[int, list[tuple[float, Any]]] = {}
-        """The idle connections of each pool, by the pool's id."""
-        self.reset_in_child()
-        _fork.register(self)
-
-    def reset_in_child(self) -> None:
+    def __init__(self, idle: Sized) -> None:
+        self._idle = idle
+        """The pool's idle connections."""
         # The garbage collector can end a loan in a thread that holds this lock.
         self._lock = threading.RLock()
         self._active: set[Request] = set()
@@ -75,7 +68,7 @@ class WaitingBorrowers:
         """Put a new request behind those that wait, if there are any."""
         with self._lock:
             if self._waiting and self._may_wait(request):
-                self._enqueue(request)
+                self._waiting.setdefault(request)
 
     def begin_attempt(self, request: Request) -> Future[None] | None:
         """Return None if the request may take or open a connection now, or else its wakeup."""
@@ -83,11 +76,11 @@ class WaitingBorrowers:
             if request in self._waiting and not self._has_timed_out(request):
                 now = time.monotonic()
                 # With no connection in use, none will return, so only connecting can help.
-                is_due = self._has_idle or not self._active or now >= self._connect_at
+                is_due = self._idle or not self._active or now >= self._connect_at
                 if not is_due or request is not self._first():
                     request.wakeup = Future()
                     return request.wakeup
-                if not self._has_idle:
+                if not self._idle:
                     self._connect_at = now + CONNECT_INTERVAL
             self._active.add(request)
             return None
@@ -105,15 +98,15 @@ class WaitingBorrowers:
         """Record a failed attempt to connect, and return whether the request should wait."""
         with self._lock:
             self._active.discard(request)
-            if not self._active and not self._has_idle:
+            if not self._active and not self._idle:
                 return False  # no connection can return
             if self._has_timed_out(request) or not self._may_wait(request):
                 return False
-            self._enqueue(request)
+            self._waiting.setdefault(request)
             now = time.monotonic()
             self._connect_at = now + CONNECT_INTERVAL
             # If the others are only connecting, this may still turn out to be an outage.
-            is_any_open = self._has_idle or any(one.has_connection for one in self._active.copy())
+            is_any_open = self._idle or any(one.has_connection for one in self._active.copy())
             if not is_any_open or now - self._logged_at < LOG_INTERVAL:
                 return True
             self._logged_at = now
@@ -131,21 +124,6 @@ class WaitingBorrowers:
             if request.has_connection:
                 self._returned_at = time.monotonic()
             self._wake_first()
-
-    def pop_idle(self) -> Any:
-        """Remove and return an idle connection of any of the pools, or return None."""
-        for idle in self.idle_lists.values():
-            with suppress(IndexError):
-                return idle.pop()[1]
-        return None
-
-    @property
-    def _has_idle(self) -> bool:
-        return any(self.idle_lists.values())
-
-    def _enqueue(self, request: Request) -> None:
-        request.has_waited = True
-        self._waiting.setdefault(request)
 
     def _may_wait(self, request: Request) -> bool:
         """A job, thread or task that already has a connection might wait for itself."""

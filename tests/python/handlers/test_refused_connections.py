@@ -1,5 +1,6 @@
 """Handlers share the open connections while the server refuses new ones."""
 
+import time
 from dataclasses import dataclass
 
 import psycopg
@@ -35,6 +36,8 @@ async def handle(job):
     try:
         if job.payload == "step":
             await resolved(job.transactional_step("write", writer(job)))
+        elif job.payload == "plain step":
+            await resolved(job.step("plain", lambda: None))
         elif job.payload == "reads":
             await resolved(job.get_progress())
             await resolved(job.child_results())
@@ -65,9 +68,14 @@ class Scene:
     for_worker: Client
     user: str
     refused_jobs: list
+    deadlines: list
 
     def allow_logins(self, allowed):
         self.conn.execute(f"alter role {self.user} {'login' if allowed else 'nologin'}")
+
+    def open_the_connection_for_steps(self):
+        job_id = self.client.enqueue("q", "plain step").job_id
+        self.wait_for(job_id, "done")
 
     def occupy_the_only_connection(self):
         job_id = self.client.enqueue("q", "holds").job_id
@@ -91,32 +99,34 @@ def scene(client, conn, admin, role, caplog, monkeypatch):
     user = conninfo_to_dict(dsn)["user"]
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
     conn.execute(f"grant all on notes, notes_id_seq to {user}")
-    refused_jobs, waits_after = [], WaitingBorrowers.waits_after
+    refused_jobs, deadlines, waits_after = [], [], WaitingBorrowers.waits_after
 
     def record(self, request, refusal):
         waits = waits_after(self, request, refusal)
         if waits and request.borrower.job:
+            deadlines.append(request.borrower.deadline)
             refused_jobs.append(request.borrower.job)
         return waits
 
     monkeypatch.setattr(WaitingBorrowers, "waits_after", record)
     with Client(dsn) as for_worker:
-        yield Scene(client, admin, caplog, for_worker, user, refused_jobs)
+        yield Scene(client, admin, caplog, for_worker, user, refused_jobs, deadlines)
 
 
 @in_runners("threads", "loop")
 @pytest.mark.parametrize("first", ["transaction", "step", "reads"])
 def test_a_burst_runs_on_one_connection(mode, scene, first):
     with mode.running(scene.for_worker, handle, concurrency=4) as worker:
+        scene.open_the_connection_for_steps()
         holder = scene.occupy_the_only_connection()
         waiting = scene.add_waiting_job(first)
         scene.client.enqueue_many("q", ["transaction", "step"] * 5)
-        wait_until(lambda: worker.report.claimed == 4, WAIT_TIMEOUT)
+        wait_until(lambda: worker.report.claimed >= 5, WAIT_TIMEOUT)
         note(holder, "go")
-        wait_until(lambda: worker.report.acked == 12, WAIT_TIMEOUT)
-    assert outcomes(worker.report) == {"acked": 12}
+        wait_until(lambda: worker.report.acked == 13, WAIT_TIMEOUT)
+    assert outcomes(worker.report) == {"acked": 13}
     warnings = [text for text in scene.caplog.messages if WARNING in text]
-    assert len(warnings) <= 2  # for the handlers' connections, and for the worker's own
+    assert len(warnings) <= 3  # for transactions, steps and the worker's own calls
     assert "is not permitted to log in" in warnings[0]
     if first == "transaction":
         order = "select array_agg(job_id order by id) from notes where text = 'written'"
@@ -141,7 +151,7 @@ def test_a_handler_that_must_stop_does_not_wait(mode, scene, cause):
     scene.client.create_queue("r", max_attempts=1)
     handlers = {
         "q": handle,
-        "r": Consumer(handle, timeout=6 * SECOND if cause == "timeout" else HOUR),
+        "r": Consumer(handle, timeout=30 * SECOND if cause == "timeout" else HOUR),
     }
     options = {"concurrency": 2, "renew_interval": SECOND / 5, "drain_timeout": SECOND / 10}
     with mode.running(scene.for_worker, handlers, **options) as worker:
@@ -194,15 +204,30 @@ def test_a_handler_does_not_wait_for_its_own_connection(mode, scene):
 
 
 @in_runners("threads", "loop")
-def test_a_transaction_takes_the_idle_connection_of_a_step(mode, scene):
-    async def steps_first(job):
-        await resolved(job.step("plain", lambda: None))
-        scene.allow_logins(False)
-        async with transaction(job):
-            pass
+def test_a_waiting_transaction_leaves_the_connection_for_steps_alone(mode, scene):
+    with mode.running(scene.for_worker, handle, concurrency=3):
+        scene.open_the_connection_for_steps()
+        holder = scene.occupy_the_only_connection()
+        waiting = scene.add_waiting_job("holds")
+        scene.wait_for(scene.client.enqueue("q", "plain step").job_id, "done")
+        assert not notes(scene.conn, waiting)
+        note(holder, "go")
+        note(waiting, "go")
+        scene.wait_for(waiting, "done")
 
-    scene.client.enqueue("q")
-    assert outcomes(mode.run(scene.for_worker, steps_first)) == {"acked": 1}
+
+@in_runners("threads", "loop")
+def test_the_wait_leaves_a_handler_most_of_its_time(mode, scene):
+    """The handler can still snooze its job, or do its work, before the timeout."""
+    scene.client.create_queue("r", max_attempts=1)
+    handlers = {"q": handle, "r": Consumer(handle, timeout=20 * SECOND)}
+    with mode.running(scene.for_worker, handlers, concurrency=2):
+        holder = scene.occupy_the_only_connection()
+        before = time.monotonic()
+        scene.add_waiting_job(queue="r")
+        [deadline] = set(scene.deadlines)
+        assert before + 1 < deadline < time.monotonic() + 2
+        note(holder, "go")
 
 
 async def returns_when_told(job):

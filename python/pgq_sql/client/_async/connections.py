@@ -164,15 +164,12 @@ class Loan:
 
     async def _take(self) -> AsyncConnection[Any]:
         """Return an idle connection that can serve, or else a new one."""
-        while (conn := self._pop_idle()) is not None:
+        while (conn := self._pool._pop_idle()) is not None:
             self._conn = conn
             if self._pool._sessions.can_serve(conn):
                 return conn
             await conn.close()
         return await self._open()
-
-    def _pop_idle(self) -> AsyncConnection[Any] | None:
-        return self._pool._pop_idle()
 
     async def _open(self) -> AsyncConnection[Any]:
         pool = self._pool

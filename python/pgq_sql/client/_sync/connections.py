@@ -164,15 +164,12 @@ class Loan:
 
     def _take(self) -> Connection[Any]:
         """Return an idle connection that can serve, or else a new one."""
-        while (conn := self._pop_idle()) is not None:
+        while (conn := self._pool._pop_idle()) is not None:
             self._conn = conn
             if self._pool._sessions.can_serve(conn):
                 return conn
             conn.close()
         return self._open()
-
-    def _pop_idle(self) -> Connection[Any] | None:
-        return self._pool._pop_idle()
 
     def _open(self) -> Connection[Any]:
         pool = self._pool

@@ -25,22 +25,9 @@ from .connections import Connect, Loan, OwnConnections
 class SharedConnections(OwnConnections):
     """Lets a borrower wait for an open connection if it cannot get a new one."""
 
-    def __init__(
-        self,
-        connect: Connect,
-        sessions: Sessions,
-        limit: int,
-        shares_with: SharedConnections | None = None,
-        **options: bool,
-    ) -> None:
-        self._borrowers: WaitingBorrowers = (
-            shares_with._borrowers if shares_with else WaitingBorrowers()
-        )
-        super().__init__(connect, sessions, limit, **options)
-
     def reset_in_child(self) -> None:
         super().reset_in_child()
-        self._borrowers.idle_lists[id(self)] = self._idle
+        self._borrowers = WaitingBorrowers(self._idle)
 
     def connection(
         self, borrower: Borrower = BRIEF_CALL
@@ -82,7 +69,7 @@ class HandlerConnections(SharedConnections):
     ) -> None:
         self.for_brief_calls = for_brief_calls
         """A second pool, which the holders of this one's connections cannot use up."""
-        super().__init__(connect, sessions, limit, for_brief_calls, blocking=blocking)
+        super().__init__(connect, sessions, limit, blocking=blocking)
 
     def reset_in_child(self) -> None:
         super().reset_in_child()
@@ -106,15 +93,13 @@ class HandlerConnections(SharedConnections):
 
 
 class _WaitingLoan(Loan):
-    _pool: SharedConnections
-
     def __init__(self, pool: SharedConnections, request: Request) -> None:
         super().__init__(pool)
-        self._request = request
+        self._borrowers, self._request = pool._borrowers, request
         self._has_connected = False
 
     def _take(self) -> Connection[Any]:
-        waiting, request = self._pool._borrowers, self._request
+        waiting, request = self._borrowers, self._request
         waiting.add(request)
         while True:
             while (wakeup := waiting.begin_attempt(request)) is not None:
@@ -129,13 +114,6 @@ class _WaitingLoan(Loan):
                 waiting.served(request, has_connected=self._has_connected)
                 return conn
 
-    def _pop_idle(self) -> Connection[Any] | None:
-        conn = super()._pop_idle()
-        if conn is None and self._request.has_waited:
-            # The other pool's idle connections may be what has used up the server's limit.
-            conn = self._pool._borrowers.pop_idle()
-        return conn
-
     def _open(self) -> Connection[Any]:
         conn = super()._open()
         self._has_connected = True
@@ -145,4 +123,4 @@ class _WaitingLoan(Loan):
         try:
             super().__exit__(kind, error, traceback)
         finally:
-            self._pool._borrowers.remove(self._request)
+            self._borrowers.remove(self._request)

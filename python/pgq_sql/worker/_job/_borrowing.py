@@ -12,6 +12,9 @@ from ._held_job import HeldJob, context_of, lease_lost
 
 MAX_WAIT = 30.0
 """Seconds without a returned connection after which a handler stops waiting."""
+SHARE_OF_TIMEOUT = 0.1
+"""The part of its remaining time for which a handler waits. It may need the rest for its work, and
+a timeout during a transaction closes that connection, which may be the last one."""
 
 
 def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
@@ -22,9 +25,8 @@ def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
             if job.lost:
                 raise lease_lost(job, "job.lost was set while the handler waited for a connection.")
 
-    # A timeout during a transaction closes its connection, which may be the last one. So the wait
-    # leaves the handler half of its remaining time.
-    deadline = (time.monotonic() + jobs[0]._state.times_out_at) / 2
+    now = time.monotonic()
+    deadline = now + (jobs[0]._state.times_out_at - now) * SHARE_OF_TIMEOUT
     return Borrower(MAX_WAIT, deadline, jobs[0].key, require_running)
 
 
