@@ -15,7 +15,7 @@ from .._db._conninfo import with_login
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
 from . import _settings
-from ._forks import leave_inherited_sessions
+from ._forks import must_avoid_django
 from ._test_isolation import autocommit_connection
 
 
@@ -44,6 +44,14 @@ def _before_enqueue_tree(node: object) -> None:
             _before_enqueue_tree(child)
 
 
+def _default_connection(kind: type, alias: str) -> Any:
+    """Return Django's connection, or None if the call must open its own."""
+    # An async call uses the connection of another thread, which may be in a transaction.
+    if kind is Client and must_avoid_django():
+        return None
+    return ConnectionProxy(connections, alias)
+
+
 class _FromSettings:
     """Replaces the state of a client with one that is derived from the settings at each use."""
 
@@ -59,7 +67,6 @@ class _FromSettings:
 
     def _resolved(self) -> Any:
         """Return an ordinary client for the current settings."""
-        leave_inherited_sessions()
         alias, schema = _settings.alias(), _settings.current().schema
         # The test runner changes this dictionary in place, and sends no signal.
         entry = connections[alias].settings_dict
@@ -70,8 +77,8 @@ class _FromSettings:
             plain: Any = self._kind(target, schema=schema)
             # An idle connection would keep the test runner from dropping the test database.
             database = database_of(plain).without_idle_connections(_settings.require_access)
-            proxy = partial(ConnectionProxy, connections, alias)
-            resolved = with_database(plain, database.joining(proxy))
+            current = partial(_default_connection, self._kind, alias)
+            resolved = with_database(plain, database.joining(current))
             self._cached = key, resolved
         return resolved
 

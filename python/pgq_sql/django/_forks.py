@@ -2,6 +2,10 @@
 
 The clients run on Django's connection, so a call on import opens it before a server forks. With
 `CONN_MAX_AGE` or a pool, Django would then let all processes share that session.
+
+A web server's child replaces the session at its first request, where Django may do so too. Any
+other child may rely on the session's locks, settings or cursors. It keeps the session, and only
+the client avoids it.
 """
 
 from __future__ import annotations
@@ -20,77 +24,98 @@ from django.dispatch import receiver
 from .._db import _fork
 from .._db._inherited_pools import has_threads, may_be_inherited
 from .._db._psycopg_private import idle_connections
+from .._db._server_warnings import log
 from . import _settings
 
 
-class _OpenConnections:
+class _Sessions:
     """Django's connections, each with the id of the process that has last opened it."""
 
     def __init__(self) -> None:
         self.opened_by: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
-        self.must_check_pool = False
+        self.may_be_inherited = self.has_warned = False
         _fork.register(self)
 
     def reset_in_child(self) -> None:
-        # Closing a pool takes its lock, which could block a child that never uses the database.
-        self.must_check_pool = True
-        with suppress(ImproperlyConfigured):
-            self.detach(opened_in_child=False)
+        self.may_be_inherited, self.has_warned = True, False
 
-    def detach(self, *, opened_in_child: bool) -> None:
-        """Make Django connect again, without ending the sessions."""
-        for wrapper, pid in self.opened_by.copy().items():
-            is_idle = wrapper.connection is not None and not _in_transaction(wrapper)
-            is_inherited = opened_in_child or pid != os.getpid()
-            if is_idle and is_inherited and wrapper.alias == _settings.alias():
-                _fork.detach(wrapper.connection)
-                wrapper.connection = None
+    def is_inherited(self, wrapper: Any) -> bool:
+        """Return whether the wrapper has a connection that another process has opened."""
+        pid = os.getpid()
+        return wrapper.connection is not None and self.opened_by.get(wrapper, pid) != pid
 
 
-_open = _OpenConnections()
+_sessions = _Sessions()
 
 
 @receiver(connection_created)
 def _record(connection: Any, **_: object) -> None:
     if connection.vendor == "postgresql":
-        _open.opened_by[connection] = os.getpid()
+        _sessions.opened_by[connection] = os.getpid()
+
+
+def must_avoid_django() -> bool:
+    """Return whether a call of this thread must not run on Django's connection."""
+    _fork.notice()
+    if not _sessions.may_be_inherited:
+        return False
+    own: Any = connections[_settings.alias()]
+    if _in_transaction(own) or not (_sessions.is_inherited(own) or _has_inherited_pool(own)):
+        return False
+    if not _sessions.has_warned:
+        _sessions.has_warned = True
+        log.warning(
+            "this process has inherited Django's connection or pool, so each call of the client"
+            " opens a connection. Call connection.close() and connection.close_pool() before"
+            " the fork"
+        )
+    return True
 
 
 @receiver(request_started)
 def _before_request(**_: object) -> None:
     """Act before the view, whose enqueue may be part of a transaction that has already begun."""
-    # Invalid settings must fail only the requests that use the queue.
-    with suppress(ImproperlyConfigured):
-        leave_inherited_sessions()
-
-
-def leave_inherited_sessions() -> None:
-    """In a forked child, replace the connections and the pool that the parent has opened."""
     _fork.notice()
-    if not _open.must_check_pool:
-        return
-    own: Any = connections[_settings.alias()]
+    if _sessions.may_be_inherited:
+        # Invalid settings must fail only the requests that use the queue.
+        with suppress(ImproperlyConfigured):
+            _replace_inherited_sessions(connections[_settings.alias()])
+
+
+def _replace_inherited_sessions(own: Any) -> None:
     if _in_transaction(own):
         return
     with _fork.lock:
-        pool = getattr(own, "pool", None)  # Django 5.1 and later
-        if _open.must_check_pool and has_threads(pool):
-            _leave_pool(own)
-        # A connection may have been in a transaction at the fork.
-        _open.detach(opened_in_child=False)
-        _open.must_check_pool = False
+        if not _sessions.may_be_inherited:
+            return  # another thread has just replaced them
+        has_inherited_pool = _has_inherited_pool(own)
+        for wrapper in _sessions.opened_by.copy():
+            if wrapper.alias != own.alias or wrapper.connection is None or _in_transaction(wrapper):
+                continue
+            # The child may have borrowed one of the pool's connections itself.
+            if has_inherited_pool or _sessions.is_inherited(wrapper):
+                _fork.detach(wrapper.connection)
+                wrapper.connection = None
+        if own.connection is None:
+            own.close()  # a backend such as django-tenants then forgets the session's settings
+        if has_inherited_pool:
+            _close_inherited_pool(own)
+        _sessions.may_be_inherited = False
 
 
-def _leave_pool(own: Any) -> None:
-    if not own.pool.closed and may_be_inherited(own.pool):
-        _open.detach(opened_in_child=True)  # the child may have borrowed from the pool
-        for conn in idle_connections(own.pool):
-            _fork.detach(conn)
-        # A thread of uWSGI can reuse the identifier of one of the pool's. Python then refuses to
-        # join "the current thread", but the pool is already closed by then.
-        with suppress(RuntimeError):
-            own.pool.close(timeout=0)  # its threads exist only in the parent
-        own.close_pool()
+def _has_inherited_pool(wrapper: Any) -> bool:
+    pool: Any = getattr(wrapper, "pool", None)  # Django 5.1 and later
+    return has_threads(pool) and not pool.closed and may_be_inherited(pool)
+
+
+def _close_inherited_pool(wrapper: Any) -> None:
+    for conn in idle_connections(wrapper.pool):
+        _fork.detach(conn)
+    # A thread of uWSGI can reuse the identifier of one of the pool's. Python then refuses to
+    # join "the current thread", but the pool is already closed by then.
+    with suppress(RuntimeError):
+        wrapper.pool.close(timeout=0)  # its threads exist only in the parent
+    wrapper.close_pool()
 
 
 def _in_transaction(wrapper: Any) -> bool:
