@@ -386,7 +386,7 @@ set local pgq_install.added_functions = '{
 "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
 "_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
 "_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
-"_index_findings()", "_index_history()", "_index_repair(text,text,text,text)",
+"_index_findings()", "_index_history(regclass)", "_index_repair(text,text,text,text)",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -5261,7 +5261,7 @@ begin
     '_early_objects()',
     '_ended_transactions()',
     '_history_partitions()',
-    '_index_history()',
+    '_index_history(regclass)',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
@@ -11213,14 +11213,12 @@ $$;
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
 
--- _index_history: builds the index of irregular jobs on each small history partition that lacks it.
+-- _index_history: builds the index of irregular jobs on a history partition that lacks it.
 --
--- Locks:  those partitions, in SHARE mode, until the transaction ends. A partition that cannot be
---         locked within 20 ms is left for the next call.
--- Raises: nothing.
--- Notes:  A build blocks the acks that write to the partition, so the upgrade of an installation
---         with queues leaves it to sweeps. A large partition must first be emptied.
-create or replace function _index_history()
+-- Locks:  the partition, in SHARE mode, until the transaction ends.
+-- Raises: nothing. A failed build leaves the partition as it is.
+-- Notes:  The lock blocks acks, so call it only for a partition to which no ack can write now.
+create or replace function _index_history(part regclass)
 returns void
 language plpgsql
 volatile
@@ -11228,25 +11226,21 @@ set search_path from current
 set lock_timeout = '20 ms'
 as $$
 declare
-  max_bytes constant bigint := 1024::bigint * 1024;
-  missing record;
+  definition text;
 begin
-  for missing in select * from _history_partitions() p where not p.has_index loop
-    begin
-      if pg_relation_size(missing.part) <= max_bytes then
-        execute 'create index ' || missing.index_definition;
-      end if;
-    exception when others then
-      -- An event trigger may forbid DDL, for example. Searches do not need the index.
-      raise debug 'cannot index %: %', missing.part, sqlerrm;
-    end;
-  end loop;
-exception when lock_not_available then
-  null;  -- Another transaction is truncating a partition.
+  select p.index_definition into definition
+  from _history_partitions() p
+  where p.part = _index_history.part and not p.has_index;
+  if found then
+    execute 'create index ' || definition;
+  end if;
+exception when others then
+  -- An event trigger may forbid DDL, for example. Searches do not need the index.
+  raise debug 'cannot index %: %', part, sqlerrm;
 end
 $$;
 
-comment on function _index_history is 'Private: builds the index of irregular jobs on each small history partition that lacks it.';
+comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
 
 -- _letter_of: returns the live dead letter of a job, or null.
 --
@@ -11657,7 +11651,7 @@ comment on function _sweep_errors is 'Private: checks up to n error histories, d
 -- removed.
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call. Then as _index_history.
+--         cannot be locked within 20 ms is left for the next call.
 -- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
@@ -11704,12 +11698,13 @@ begin
       continue when pg_partition_root(part) is not null
         and (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
+      -- An upgrade builds no index. Here the partition is empty, and no ack waits for its lock.
+      perform _index_history(part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
     end;
   end loop;
-  perform _index_history();
   return removed;
 end
 $$;
@@ -35827,7 +35822,7 @@ begin
   end if;
   -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
   if not exists (select from queue) then
-    perform _index_history();
+    perform _index_history(p.part) from _history_partitions() p;
   end if;
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')

@@ -335,7 +335,7 @@ begin
   end if;
   -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
   if not exists (select from queue) then
-    perform _index_history();
+    perform _index_history(p.part) from _history_partitions() p;
   end if;
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
@@ -381,7 +381,7 @@ $$;
 
 comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
 
-create or replace function _index_history()
+create or replace function _index_history(part regclass)
 returns void
 language plpgsql
 volatile
@@ -389,25 +389,21 @@ set search_path from current
 set lock_timeout = '20 ms'
 as $$
 declare
-  max_bytes constant bigint := 1024::bigint * 1024;
-  missing record;
+  definition text;
 begin
-  for missing in select * from _history_partitions() p where not p.has_index loop
-    begin
-      if pg_relation_size(missing.part) <= max_bytes then
-        execute 'create index ' || missing.index_definition;
-      end if;
-    exception when others then
-      -- An event trigger may forbid DDL, for example. Searches do not need the index.
-      raise debug 'cannot index %: %', missing.part, sqlerrm;
-    end;
-  end loop;
-exception when lock_not_available then
-  null;  -- Another transaction is truncating a partition.
+  select p.index_definition into definition
+  from _history_partitions() p
+  where p.part = _index_history.part and not p.has_index;
+  if found then
+    execute 'create index ' || definition;
+  end if;
+exception when others then
+  -- An event trigger may forbid DDL, for example. Searches do not need the index.
+  raise debug 'cannot index %: %', part, sqlerrm;
 end
 $$;
 
-comment on function _index_history is 'Private: builds the index of irregular jobs on each small history partition that lacks it.';
+comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
 
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
@@ -762,7 +758,7 @@ begin
     '_early_objects()',
     '_ended_transactions()',
     '_history_partitions()',
-    '_index_history()',
+    '_index_history(regclass)',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
@@ -1438,12 +1434,13 @@ begin
       continue when pg_partition_root(part) is not null
         and (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
+      -- An upgrade builds no index. Here the partition is empty, and no ack waits for its lock.
+      perform _index_history(part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
     end;
   end loop;
-  perform _index_history();
   return removed;
 end
 $$;

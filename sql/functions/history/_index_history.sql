@@ -1,11 +1,9 @@
--- _index_history: builds the index of irregular jobs on each small history partition that lacks it.
+-- _index_history: builds the index of irregular jobs on a history partition that lacks it.
 --
--- Locks:  those partitions, in SHARE mode, until the transaction ends. A partition that cannot be
---         locked within 20 ms is left for the next call.
--- Raises: nothing.
--- Notes:  A build blocks the acks that write to the partition, so the upgrade of an installation
---         with queues leaves it to sweeps. A large partition must first be emptied.
-create or replace function _index_history()
+-- Locks:  the partition, in SHARE mode, until the transaction ends.
+-- Raises: nothing. A failed build leaves the partition as it is.
+-- Notes:  The lock blocks acks, so call it only for a partition to which no ack can write now.
+create or replace function _index_history(part regclass)
 returns void
 language plpgsql
 volatile
@@ -13,20 +11,16 @@ set search_path from current
 set lock_timeout = '20 ms'
 as $$
 declare
-  max_bytes constant bigint := 1024::bigint * 1024;
-  missing record;
+  definition text;
 begin
-  for missing in select * from _history_partitions() p where not p.has_index loop
-    begin
-      if pg_relation_size(missing.part) <= max_bytes then
-        execute 'create index ' || missing.index_definition;
-      end if;
-    exception when others then
-      -- An event trigger may forbid DDL, for example. Searches do not need the index.
-      raise debug 'cannot index %: %', missing.part, sqlerrm;
-    end;
-  end loop;
-exception when lock_not_available then
-  null;  -- Another transaction is truncating a partition.
+  select p.index_definition into definition
+  from _history_partitions() p
+  where p.part = _index_history.part and not p.has_index;
+  if found then
+    execute 'create index ' || definition;
+  end if;
+exception when others then
+  -- An event trigger may forbid DDL, for example. Searches do not need the index.
+  raise debug 'cannot index %: %', part, sqlerrm;
 end
 $$;

@@ -2,7 +2,7 @@
 -- removed.
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
---         cannot be locked within 20 ms is left for the next call. Then as _index_history.
+--         cannot be locked within 20 ms is left for the next call.
 -- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
@@ -49,12 +49,13 @@ begin
       continue when pg_partition_root(part) is not null
         and (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
+      -- An upgrade builds no index. Here the partition is empty, and no ack waits for its lock.
+      perform _index_history(part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
     end;
   end loop;
-  perform _index_history();
   return removed;
 end
 $$;

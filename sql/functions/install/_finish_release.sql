@@ -20,7 +20,7 @@ begin
   end if;
   -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
   if not exists (select from queue) then
-    perform _index_history();
+    perform _index_history(p.part) from _history_partitions() p;
   end if;
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')

@@ -23,7 +23,7 @@ begin
     '_early_objects()',
     '_ended_transactions()',
     '_history_partitions()',
-    '_index_history()',
+    '_index_history(regclass)',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',

@@ -153,7 +153,8 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
         dsn = server.dsn(name, server.owner)
         with psycopg.connect(dsn, autocommit=True) as old:
             migrate(old)
-            old.execute("select pgq_sql.sweep()")  # it builds the remaining indexes of history
+            # Sweeps would build these indexes only as history expires.
+            old.execute("select pgq_sql._index_history(part) from pgq_sql._history_partitions()")
         upgraded, new = dump_entries(dsn, bindir), dump_entries(database, bindir)
 
     if start == PREVIOUS:

@@ -115,27 +115,36 @@ def test_searches_by_state_or_time_read_little_history(conn, searches):
         assert scalar(conn, READ) == before
 
 
-def test_after_an_upgrade_a_large_partition_gets_its_index_when_it_is_emptied(conn, searches):
+def test_after_an_upgrade_a_partition_gets_its_index_when_it_is_emptied(conn, searches):
     drop_indexes(conn)
+    partitions = scalar(conn, UNINDEXED)
     conn.execute("select sweep()")
-    assert scalar(conn, UNINDEXED) == 1
+    assert scalar(conn, UNINDEXED) == partitions
     for job_filter, ids in searches:
         assert found(conn, job_filter) == ids
-    at(conn, 8 * DAY)
+    at(conn, 8 * DAY)  # the long history has expired, but not the jobs of the next day
     conn.execute("select sweep()")
-    assert scalar(conn, UNINDEXED) == 0
+    assert scalar(conn, UNINDEXED) == partitions - 1
 
-
-def test_a_sweep_does_not_wait_for_an_open_ack_to_build_an_index(conn, session):
-    drop_indexes(conn)
-    other, job_id = session(), start(conn)
-    with other.transaction():
-        ack(other, job_id)
-        conn.execute("select sweep()")
     missing = "select index_definition from _history_partitions() where not has_index"
-    [(definition,)] = conn.execute(missing)
-    conn.execute(f"create index concurrently {definition}")
+    for (definition,) in conn.execute(missing).fetchall():
+        conn.execute(f"create index concurrently {definition}")
     assert scalar(conn, UNINDEXED) == 0
+
+
+def test_an_open_sweep_that_builds_an_index_blocks_no_ack(conn, session):
+    drop_indexes(conn)
+    partitions = scalar(conn, UNINDEXED)
+    ack(conn, start(conn))
+    other = session()
+    other.execute("set lock_timeout = '5 s'")
+    for each in conn, other:
+        at(each, 8 * DAY)
+    job_id = start(other)
+    with conn.transaction():
+        conn.execute("select sweep()")
+        assert scalar(conn, UNINDEXED) == partitions - 1
+        ack(other, job_id)
 
 
 @pytest.fixture
