@@ -1,7 +1,7 @@
--- Installs release 0010 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0011 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0010 or a later release.
+-- setting. It does nothing if the schema is already at 0011 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -232,9 +232,9 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_advice_state()", "_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()",
-"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
-"_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
+"_advice_observations()", "_advice_state()", "_align_window(bigint,interval,interval)",
+"_all_lanes()", "_apply_grants()", "_apply_import()", "_apply_item(job_request,jsonb)",
+"_apply_job_options(queue,jsonb)", "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
 "_apply_schedule_edit(schedule,schedule)", "_apply_storage(boolean)", "_argument_forms(text)",
@@ -295,7 +295,7 @@ set local pgq_install.added_functions = '{
 "_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
-"_claim_made_progress(bigint)",
+"_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
 "_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
@@ -377,13 +377,14 @@ set local pgq_install.added_functions = '{
 "_has_started(bigint)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
-"_history_findings()", "_history_row(job,text,jsonb,timestamp with time zone)",
-"_hold_group(queue,text,integer)", "_holder_lookahead()", "_id_as_number(jsonb)",
-"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
-"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
-"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
-"_import_queues()", "_import_schedules(jsonb)", "_imported_id(bigint,text)",
-"_imported_job(jsonb,bigint)", "_index_findings()", "_index_repair(text,text,text,text)",
+"_history_findings()", "_history_partitions()",
+"_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
+"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
+"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
+"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
+"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
+"_index_findings()", "_index_history(regclass)", "_index_repair(text,text,text,text)",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -391,23 +392,26 @@ set local pgq_install.added_functions = '{
 "_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
 "_interface()",
 "_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
-"_is_ascending(bigint[])", "_is_dead_letter(jsonb)", "_is_declared_shared()",
+"_irregular_history(bigint[],timestamp with time zone,integer)", "_is_ascending(bigint[])",
+"_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
-"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_outbox_job(integer,jsonb)",
-"_is_own_function(text)", "_is_parked(smallint)", "_is_paused(bigint,boolean)",
-"_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
-"_is_queue_pattern(text)", "_is_read_committed()",
-"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
-"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
-"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
-"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_maintained_by_others(bigint)", "_is_number_between(jsonb,numeric,numeric,boolean)",
+"_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
+"_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
+"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
+"_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
+"_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
+"_is_superseded(bigint)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
+"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
+"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
 "_is_valid_key(text)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
-"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_job_bytes(bigint)",
+"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
+"_job_bytes(bigint)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -439,7 +443,7 @@ set local pgq_install.added_functions = '{
 "_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
 "_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
 "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
-"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)",
+"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
 "_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
@@ -455,6 +459,7 @@ set local pgq_install.added_functions = '{
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
+"_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
 "_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
 "_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
@@ -489,12 +494,14 @@ set local pgq_install.added_functions = '{
 "_queue_tail(bigint,timestamp with time zone)", "_read_dead_letter(bigint)", "_reader_findings()",
 "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)",
+"_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
 "_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
-"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
+"_record_discarded_jobs(bigint[])", "_record_errors(bigint[],text[])",
+"_record_expiry_check(bigint,timestamp with time zone)",
 "_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
 "_record_follow_up(bigint,bigint,text,bigint)",
@@ -537,7 +544,7 @@ set local pgq_install.added_functions = '{
 "_run_maintenance_steps(bigint,boolean,boolean)",
 "_run_time(timestamp with time zone,interval,timestamp with time zone)",
 "_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
-"_sample_queues()", "_scan_dead_letters(bigint,integer)",
+"_sample_queues()", "_sampling_lock_key(bigint)", "_scan_dead_letters(bigint,integer)",
 "_scan_in_order(queue,integer,boolean,integer,boolean)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
 "_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
@@ -545,17 +552,17 @@ set local pgq_install.added_functions = '{
 "_schedule_from_json(jsonb)",
 "_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
 "_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
-"_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
-"_search_state_index(jsonb,integer)", "_seconds(double precision)",
-"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
-"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
-"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
-"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
-"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
-"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
-"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
-"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
-"_setting_name(text)",
+"_schema_functions()", "_schema_relations()", "_search_history_index(jsonb,integer)",
+"_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
+"_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
+"_set_advice_state(jsonb)", "_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])",
+"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
+"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
+"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
+"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
+"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
+"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
+"_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
@@ -566,7 +573,8 @@ set local pgq_install.added_functions = '{
 "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
-"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
+"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)",
+"_starts_with_expired_job(bigint,timestamp with time zone)", "_state_names()",
 "_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
 "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
 "_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
@@ -577,17 +585,17 @@ set local pgq_install.added_functions = '{
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
 "_sweep_bounds(bigint,timestamp with time zone)", "_sweep_crash_counts(integer)",
-"_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)", "_sweep_external_ids(integer)",
-"_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)", "_sweep_group_limits(integer)",
-"_sweep_history()", "_sweep_is_done(bigint,double precision)", "_sweep_job_retentions(integer)",
-"_sweep_keys(bigint,integer,boolean)", "_sweep_lane(bigint,integer,boolean)",
-"_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
-"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
-"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
-"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
-"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
-"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_discarded_jobs(integer)", "_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)",
+"_sweep_external_ids(integer)", "_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)",
+"_sweep_group_limits(integer)", "_sweep_history()", "_sweep_is_done(bigint,double precision)",
+"_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
+"_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
+"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
+"_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
+"_sweep_second(double precision)", "_sweep_side_rows(integer)", "_sweep_step_failures(integer)",
+"_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
+"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
+"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
@@ -614,10 +622,11 @@ set local pgq_install.added_functions = '{
 "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
 "_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
 "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
-"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_keys(jsonb,text[])",
-"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_written_by_this_xact(xid)",
-"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
-"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
+"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
+"_without_causes(text)", "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])",
+"_worker_findings()", "_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])",
+"ack(bigint,bigint,jsonb)", "ack_and_keep(bigint,bigint,interval,jsonb)",
+"ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
 "cancel(bigint,boolean)", "cancel_tree(bigint)",
@@ -767,8 +776,8 @@ set local pgq_install.added_relations = '{
 {dead_job,74ac231cd47696cdab714c8e754402aa}, {dead_jobs,906b0ad34e4a5dd8b427a9926ef3b4f3},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
 {death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,8d8abe1c07b5052dd63295d951338080},
-{dedup_keys,4fa57ed1bd6d762ebae8185003b4d1fb}, {done_job,3390fc5e8e96bdfba158fd16f1fcbd51},
-{done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
+{dedup_keys,4fa57ed1bd6d762ebae8185003b4d1fb}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
+{done_job,3390fc5e8e96bdfba158fd16f1fcbd51}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_forever,8bcaac69db0fec88ed8d1d4316b088b2},
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,e653a1916ce07d3bc5fb27ed70b75447},
@@ -891,7 +900,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0010';
+set local pgq_install.target = '0011';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -1094,6 +1103,10 @@ create table stopped_attempt (
   job_id bigint not null,
   number bigint not null,
   primary key (job_id, number)
+);
+
+create table discarded_job (
+  job_id bigint primary key
 );
 
 create table run_limit (
@@ -2100,7 +2113,7 @@ returns integer
 language sql
 stable
 return case when pg_column_compression(value) is null then pg_column_size(value)
-  else octet_length(value::text) end;
+  else pg_column_size(value #> '{}') end;
 
 create or replace function _lane_id(queue_id bigint, priority integer default 0)
 returns bigint
@@ -3953,7 +3966,7 @@ begin
     where not exists (select from _stored_job(x.id, clock) offset 0));
   delete from job_error e where e.job_id = any (gone);
   update job_error e
-  set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(e.job_id, e.failed_at, clock))
   where e.job_id = any (due) and e.number = 1;
   return cardinality(due) = n;
 end
@@ -4002,6 +4015,8 @@ begin
       continue when pg_partition_root(part) is not null
         and (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
+      -- An upgrade builds no index. Here the partition is empty, and no ack waits for its lock.
+      perform _index_history(part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
@@ -5679,7 +5694,7 @@ begin
       where x.external_id = due.external_id and x.queue_id = due.queue_id;
     else
       update job_external_id x
-      set sweep_at = clock + greatest(least(4 * (clock - x.created_at), '24 hours'), '10 minutes')
+      set sweep_at = (select * from _next_side_row_check(x.job_id, x.created_at, clock))
       where x.external_id = due.external_id and x.queue_id = due.queue_id and x.number = 1;
     end if;
   end loop;
@@ -10536,6 +10551,7 @@ begin
     return _live_dead_or_gone(job_id);
   end if;
   perform _delete_side_rows(array[job_id]);
+  perform _record_discarded_jobs(array[job_id]);
   return 'discarded';
 end
 $$;
@@ -11070,6 +11086,8 @@ begin
       indexed := _search_payload_index(source, filter -> 'payload_has', step);
       if indexed is null and source = 'job' and filter ->> 'state' is not null then
         indexed := _search_state_index(filter, step);
+      elsif indexed is null and source = 'done_job' then
+        indexed := _search_history_index(filter, step);
       end if;
       continue when indexed is null or cardinality(indexed) = step;
       for job_id, job_state in
@@ -11168,7 +11186,8 @@ begin
     ) j
     limit bound
   ) x
-  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
+  -- Each use of a large payload fetches it again, so one call both tests and returns it.
+  cross join jsonb_to_record(jsonb_path_query_first(x.payload, 'strict $ <question mark> (@.type() == "object")'))
     p (schema text, queue text, reason text, error text);
 end
 $$;
@@ -11540,6 +11559,7 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_custom_plan
 set jit = off
 as $$
 begin
@@ -11548,7 +11568,10 @@ begin
     return query
     select a.queue, a.state, count(*)
     from all_jobs a
-    where count_jobs.state is null or a.state = count_jobs.state
+    where count_jobs.state is null or (a.state = count_jobs.state
+      -- retry_backoff is a null constant for done jobs, so the other states skip history. The
+      -- custom plan then omits its partitions.
+      and (a.retry_backoff is not null or count_jobs.state in ('done', 'cancelled')))
     group by a.queue, a.state
     order by a.queue, a.state;
   else
@@ -11891,7 +11914,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0010';
+  return '0011';
 end
 $$;
 
@@ -13362,6 +13385,10 @@ begin
   if _is_unlogged() then
     perform _apply_storage(true);
   end if;
+  -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
+  if not exists (select from queue) then
+    perform _index_history(p.part) from _history_partitions() p;
+  end if;
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
     = split_part(_schema_comment(), E'\n', 1)
@@ -13473,7 +13500,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state']),
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -15236,6 +15263,15 @@ begin
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- Most sweeps of a claim find nothing outside the lanes, and one query shows that.
+  if not whole and not exists (select from dead_scan s where s.queue_id = _sweep_queue.queue_id)
+    and _nothing_to_sweep(queue_id, _now())
+  then
+    purged := 0::bigint;
+    stranded := 0::bigint;
+    return;
+  end if;
+
   -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
@@ -16404,11 +16440,13 @@ as $$
 declare
   unknown_options jsonb := options;
   outcomes text[];
+  has_one_queue boolean;
+  lost_race text;
   target queue;
   commit_check_at timestamptz;
   next_claim record;
 begin
-  -- 1. Check the options. Unknown ones are rejected in stage 3.
+  -- 1. Check the options. Unknown ones are rejected in stage 4.
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
     unknown_options := '{}';
@@ -16437,36 +16475,60 @@ begin
     return;
   end if;
 
-  -- 3. Claim.
-  if options -> 'defer_maintenance' = 'true' then
-    perform _set_deferred_maintenance(true);
-  end if;
   -- A single named queue has no list to check and no limits to share.
-  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
-    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}'
-    -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
-    -- call with max_bytes.
-    and (n > 0 or max_bytes is null)
+  has_one_queue := queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}';
+
+  -- 3. Find out whether an idle consumer has lost the race for a job. Arguments that may be invalid
+  -- need the claim, which checks them.
+  if has_one_queue and job_ids is null and options -> 'next_claim' = 'true'
+    and n > 0 and _is_worker_label(worker) and visibility_timeout is null
   then
-    return query
-    select 'claimed', 1::bigint, c.*
-    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
-  else
-    perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
-    return query select * from _claim_from_queues(
-      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
-  end if;
-  if options -> 'defer_maintenance' = 'true' then
-    perform _set_deferred_maintenance(false);
+    target := _find_queue(queues[1]);
+    if _claim_must_maintain(target.id, options @> '{"defer_maintenance": true}') then
+      lost_race := _lost_race(target);
+    end if;
+    -- A due job in a queue without limits needs none of the queries of stage 5.
+    if lost_race = 'locked' then
+      outcome := 'blocked';
+      ordinal := 1::bigint;
+      queue := queues[1];
+      observed_at := _now();
+      return next;
+      return;
+    end if;
   end if;
 
-  -- 4. Report when to claim again, once for each named queue.
+  -- 4. Claim.
+  if lost_race is null then
+    if options -> 'defer_maintenance' = 'true' then
+      perform _set_deferred_maintenance(true);
+    end if;
+    -- If n is 0, only the first branch rejects a missing queue. Released versions do not reject it
+    -- in a call with max_bytes.
+    if has_one_queue and (n > 0 or max_bytes is null) then
+      return query
+      select 'claimed', 1::bigint, c.*
+      from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+    else
+      perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
+      return query select * from _claim_from_queues(
+        queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+    end if;
+    if options -> 'defer_maintenance' = 'true' then
+      perform _set_deferred_maintenance(false);
+    end if;
+  end if;
+
+  -- 5. Report when to claim again, once for each named queue.
   if options -> 'next_claim' = 'true' then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      target := _find_queue(queue);
+      if target.id is null or i > 1 then  -- Otherwise, stage 3 has read the queue.
+        target := _find_queue(queue);
+      end if;
       -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
       commit_check_at := case
         when options -> 'expect_commits' = 'true' and not target.paused and _awaits_commit(target)
@@ -16851,6 +16913,10 @@ stable
 set search_path from current
 as $$
 begin
+  -- Until a task has handled a row, all have the same budget.
+  if _budget() -> 'spent_at' is null then
+    return (_budget_left('leases')).n = 0;
+  end if;
   return exists (
     select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
@@ -17192,6 +17258,7 @@ begin
   end if;
   perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_discarded_jobs(finished);
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(
@@ -17556,6 +17623,8 @@ as $$
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
       '(queue_id, sweep_at) where sweep_at is not null'),
+    ('discarded_job_pkey', 'discarded_job', 'primary',
+      '(job_id)'),
     ('done_job_done_at', 'done_job', 'plain',
       '(queue_id, done_at)'),
     ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
@@ -21026,7 +21095,9 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
-  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update attempt_start s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -21119,6 +21190,7 @@ set search_path from current
 as $$
 begin
   return true = any (array[
+    _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
@@ -21159,7 +21231,7 @@ begin
     select distinct x.id from unnest(ids) x (id)
     where not exists (select from _stored_job(x.id, clock) offset 0));
   update job_step s
-  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  set sweep_at = (select * from _next_side_row_check(s.job_id, s.created_at, clock))
   where s.ctid = any (due) and s.job_id <> all (gone);
   more := _delete_steps(gone, 20::bigint * n);
   return more or cardinality(due) = n;
@@ -24585,9 +24657,12 @@ begin
       (3, 'infinity', 'infinity')
   ) r (n, earliest, latest)
   cross join lateral (
-    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
-      coalesce(j.lease_until > clock, false) as running
-    from _first_jobs(l.id, r.earliest, r.latest, bound) j
+    select _tracked_task(h.task) collate "C" as task, h.running
+    from (
+      select _task_of(j, has_letters) as task, coalesce(j.lease_until > clock, false) as running
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
+      offset 0  -- Otherwise each use in _tracked_task would fetch a dead letter's payload again.
+    ) h
   ) x
   group by l.id, r.n, x.task;
 
@@ -26992,7 +27067,9 @@ begin
   end if;
   delete from step_failure f
   where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
-  update step_failure f set sweep_at = clock + interval '6 hours' where f.ctid = any (due);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -29767,26 +29844,12 @@ set extra_float_digits = 1
 as $$
 declare
   clock constant double precision := date_part('epoch', _now());
-  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
   -- A session's first call in each second sweeps.
   sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
   next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
   outcome text := 'finished';
 begin
-  -- A watermark from the last interval shows that maintenance has just run. It must be from the
-  -- current second, so that at least one session sweeps in each second.
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at)
-      between greatest(clock, _sweep_second(clock)) - _maintenance_interval() and next_at;
-  if found and not first_or_unfinished then
-    perform _set_next_maintenance(queue_id, next_at);
-    return true;
-  end if;
-
   -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
   select count(*) <= 1 + _max_drained_lanes() and not bool_or(
     (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
@@ -29804,7 +29867,10 @@ begin
     outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
   end if;
 
-  if outcome <> 'finished' then
+  if outcome = 'sweep locked' then
+    -- Maintenance stays due, because the session that sweeps may roll back.
+    return true;
+  elsif outcome <> 'finished' then
     perform _record_unfinished_maintenance(queue_id);
     -- A claim that starts within a run of expired jobs would read the rest of the run.
     return outcome <> 'head behind';
@@ -30017,7 +30083,7 @@ begin
     perform _check_lease('visibility_timeout', visibility_timeout);
     custom_timeout := _fixed_interval(visibility_timeout);
   end if;
-  if (octet_length(worker) between 1 and 200) is not true then
+  if not _is_worker_label(worker) then
     raise exception 'worker must be a label of 1 to 200 bytes'
       using errcode = '22023',
         detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
@@ -30025,9 +30091,9 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _maintenance_is_due(id, _now()) then
-    -- Between the sweeps of two seconds, maintenance only advances the heads.
-    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then
         -- The watermark is within a long run of expired jobs, all of which this claim would read.
         return;
@@ -30622,6 +30688,7 @@ declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
   head_is_behind boolean;
+  is_sweep_locked boolean := false;
   unfinished boolean := false;
   failure text;
 begin
@@ -30659,14 +30726,19 @@ begin
     failure := sqlerrm;
   end;
 
-  if (sweep_due or exists (
+  if not sweep_due then
+    sweep_due := exists (
       select
       from lane l
       cross join _watermark(l.id) m
       where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and _lane_sweep_is_due(m, clock)))
-    and _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)))
-  then
+        and _lane_sweep_is_due(m, clock));
+  end if;
+  if sweep_due then
+    is_sweep_locked := not _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)));
+  end if;
+
+  if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
@@ -30694,7 +30766,8 @@ begin
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
-  return case when unfinished then 'unfinished' else 'finished' end;
+  return case
+    when is_sweep_locked then 'sweep locked' when unfinished then 'unfinished' else 'finished' end;
 end
 $$;
 
@@ -32078,23 +32151,40 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_advice_observations()',
     '_advice_state()',
+    '_claim_must_maintain(bigint,boolean)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_early_objects()',
     '_ended_transactions()',
+    '_history_partitions()',
+    '_index_history(regclass)',
+    '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_maintained_by_others(bigint)',
+    '_is_worker_label(text)',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
+    '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
+    '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_discarded_jobs(bigint[])',
+    '_sampling_lock_key(bigint)',
+    '_search_history_index(jsonb,integer)',
     '_set_advice_state(jsonb)',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_sweep_discarded_jobs(integer)',
     '_sweep_stopped_attempts(integer)',
+    '_with_postponed_side_rows(bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'discarded_job',
     'stopped_attempt']);
 end
 $$;
@@ -32521,7 +32611,9 @@ begin
   end if;
   delete from retry_state s
   where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
-  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
@@ -32994,28 +33086,6 @@ begin
   -- A job can have reached a sleep or a wait since it failed.
   where s.has_lease or _substate(s.id, clock) = 'retrying';
 end
-$$;
-
-create or replace function _advice_state()
-returns table (
-  asked_at numeric,
-  sampled_since numeric,
-  polled_until numeric,
-  waited numeric,
-  counted_at numeric,
-  counted bigint,
-  held_key bigint,
-  contended_rate numeric
-)
-language sql
-stable
-set search_path from current
-as $$
-  select *
-  from jsonb_to_record(
-    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
-    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;
 
 create or replace function _early_objects()
@@ -34364,6 +34434,8 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
+  first_polling constant numeric := 2.0;
+  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
@@ -34371,18 +34443,29 @@ declare
   clock constant timestamptz := _now();
   asked_at constant numeric := extract(epoch from clock);
   polling_key constant bigint := _polling_lock_key(clock);
+  sampling_key constant bigint := _sampling_lock_key(floor(asked_at / sample_pause)::bigint);
   state record;
   rate numeric;
   waiters integer;
+  follows_silence boolean;
   has_just_polled boolean;
   should_poll boolean;
   pause numeric;
 begin
-  select * into state from _advice_state();
+  select * into state from _advice_observations();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
+    state.polled_since := asked_at;
+  end if;
+  if state.sampling_key is not null then
+    perform pg_advisory_unlock(state.sampling_key);
+    state.sampling_key := null;
+  end if;
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
+    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
@@ -34390,16 +34473,30 @@ begin
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
+    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
 
   -- 2. Look for contention.
   if not should_poll then
-    waiters := _notify_waiters();
-    if (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true then
+    follows_silence := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    if follows_silence then
       state.sampled_since := asked_at;
       state.waited := null;
+    end if;
+    -- The size of pg_locks grows with the consumers and their queues, so only one consumer reads it
+    -- in each sample_pause. One that has found waiters continues, to add up their waits.
+    if state.waited is not null then
+      waiters := _notify_waiters();
+    elsif follows_silence then
+      -- The session's calls may be rolling back, which would keep the lock but forget its key.
+      waiters := case when _lock_is_free(sampling_key) then _notify_waiters() else 0 end;
+    elsif pg_try_advisory_lock(sampling_key) then
+      state.sampling_key := sampling_key;
+      waiters := _notify_waiters();
+    else
+      waiters := 0;
     end if;
     has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
     state.waited := case
@@ -34414,6 +34511,9 @@ begin
       if pg_try_advisory_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
+        -- The cause may be a short stall of commits, whose end does not lower the rate.
+        state.held_until :=
+          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;
@@ -34446,6 +34546,446 @@ begin
   perform _set_advice_state(to_jsonb(state));
   return next;
 end
+$$;
+
+create or replace function _advice_observations()
+returns table (
+  asked_at numeric,
+  sampled_since numeric,
+  sampling_key bigint,
+  polled_since numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  held_until numeric,
+  contended_rate numeric
+)
+language sql
+stable
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_since numeric,
+    polled_until numeric, waited numeric, counted_at numeric, counted bigint, held_key bigint,
+    held_until numeric, contended_rate numeric)
+$$;
+
+create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
+returns boolean
+language sql
+volatile
+return _maintenance_is_due(queue_id, _now())
+  and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
+
+create or replace function _history_partitions()
+returns table (part regclass, has_index boolean, index_definition text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select p.relid,
+    exists (
+      select from pg_index i
+      where i.indexrelid = to_regclass(quote_ident(n.index_name))
+        and i.indrelid = p.relid and i.indisvalid
+      offset 0),
+    format(
+      '%I on %I.%I (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+      n.index_name, current_schema(), n.table_name)
+  from pg_partition_tree('done_job') p
+  cross join lateral (
+    select c.relname::text, c.relname::text || '_irregular' from pg_class c
+    where c.oid = p.relid
+    offset 0
+  ) n (table_name, index_name)
+  where p.isleaf;
+end
+$$;
+
+create or replace function _index_history(part regclass)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  definition text;
+begin
+  select p.index_definition into definition
+  from _history_partitions() p
+  where p.part = _index_history.part and not p.has_index;
+  if found then
+    execute 'create index ' || definition;
+  end if;
+exception when others then
+  -- An event trigger may forbid DDL, for example. Searches do not need the index.
+  raise debug 'cannot index %: %', part, sqlerrm;
+end
+$$;
+
+create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set enable_incremental_sort = off
+set jit = off
+as $$
+declare
+  -- The order allows only the index of irregular jobs, whatever the statistics.
+  with_index constant text := $sql$
+    select array(
+      select d.id from %s d
+      where d.queue_id = any ($1) and d.enqueued_at >= $2
+        and (d.outcome = 'cancelled' or d.done_at < d.enqueued_at)
+      order by d.queue_id, d.enqueued_at
+      limit $3)$sql$;
+  -- A condition would make the scan read more than n jobs.
+  without_index constant text := 'select array(select d.id from %s d order by d.id limit $3)';
+  partition record;
+  ids bigint[] := '{}'::bigint[];
+  more bigint[];
+begin
+  for partition in select * from _history_partitions() p where pg_relation_size(p.part) > 0 loop
+    execute format(
+      case when partition.has_index then with_index else without_index end, partition.part)
+    into more using queue_ids, since, n - cardinality(ids);
+    ids := ids || more;
+    exit when cardinality(ids) = n;
+  end loop;
+  return ids;
+end
+$$;
+
+create or replace function _is_maintained_by_others(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+begin
+  -- Only this session knows that it has left work, and a new session may claim only once.
+  if _next_maintenance_at(queue_id) = 0 then
+    return false;
+  end if;
+
+  -- Consumers wake together, and do not see each other's watermarks until they commit. The key of
+  -- the lock changes with each interval, so that an open transaction does not hold the heads back.
+  -- It is negative to differ from the keys of seconds. A claim above READ COMMITTED does no
+  -- maintenance, and must not keep others from it.
+  if _is_read_committed() then
+    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
+      -- Maintenance stays due in this session, because the other one may roll back.
+      return true;
+    end if;
+  end if;
+
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval()
+        and clock + _maintenance_interval();
+  if not found then
+    return false;
+  end if;
+  perform _set_next_maintenance(queue_id, clock + _maintenance_interval());
+  return true;
+end
+$$;
+
+create or replace function _is_worker_label(worker text)
+returns boolean
+language sql
+immutable
+return (octet_length(worker) between 1 and 200) is true;
+
+create or replace function _lost_race(target queue)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  candidate record;
+  due_job bigint;
+begin
+  -- A pause or a limit would decide when the consumer should claim again.
+  if target.paused or coalesce(target.max_running, target.rate_limit) is not null then
+    return null;
+  end if;
+  if not _is_maintained_by_others(target.id) then
+    return null;
+  end if;
+
+  for candidate in
+    select due.id, l.ordered or _lane_has_side_rows(l) as may_unpark
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    left join lateral (
+      select j.id
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit 2
+    ) due on true
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+  loop
+    -- With groups or dependencies, the claim itself can make jobs ready. Of two due jobs, one is
+    -- probably still free.
+    if candidate.may_unpark or (due_job is not null and candidate.id <> due_job) then
+      return null;
+    end if;
+    due_job := coalesce(candidate.id, due_job);
+  end loop;
+  if due_job is null then
+    return 'empty';
+  end if;
+
+  perform from job j where j.id = due_job and j.lease_until is null for update skip locked;
+  return case when not found then 'locked' end;
+end
+$$;
+
+create or replace function _next_side_row_check(
+  job_id bigint,
+  created_at timestamptz,
+  clock timestamptz
+)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select coalesce(
+    -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
+    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
+    (select least(d.keep_until, clock + interval '14 days') from done_job d
+     where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
+     limit 1),
+    clock + case when created_at is null then interval '6 hours'
+      else greatest(least(4 * (clock - created_at), '24 hours'), '10 minutes') end)
+$$;
+
+create or replace function _recent_history(queue_ids bigint[], since timestamptz, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select d.id from done_job d where d.queue_id = any (queue_ids) and d.done_at >= since limit n);
+end
+$$;
+
+create or replace function _record_discarded_jobs(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into discarded_job (job_id)
+  select unnest(_with_postponed_side_rows(ids))
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _sampling_lock_key(interval_number bigint)
+returns bigint
+language sql
+stable
+return hashfloat8extended(-interval_number::double precision, 'worker_report'::regclass::bigint);
+
+create or replace function _search_history_index(filter jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  only_cancelled constant boolean := (filter -> 'state' <question mark> 'done') is false
+    and (filter -> 'state' <question mark> 'cancelled');
+  ended_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'ended_within')::interval);
+  enqueued_since constant timestamptz :=
+    _now() - _fixed_interval((filter ->> 'newer_than')::interval);
+  queue_ids bigint[];
+  ids bigint[];
+begin
+  if not only_cancelled and num_nonnulls(ended_since, enqueued_since) = 0 then
+    return null;
+  end if;
+  queue_ids := case when filter ->> 'queue' is null then array(select distinct q.id from queue q)
+    else _queue_ids(filter ->> 'queue') end;
+
+  if only_cancelled then
+    ids := _irregular_history(queue_ids, coalesce(enqueued_since, '-infinity'), n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  if ended_since is not null then
+    ids := _recent_history(queue_ids, ended_since, n);
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+
+  -- A job that was enqueued in the period has also ended in it, unless it is irregular.
+  if enqueued_since is not null then
+    ids := _irregular_history(queue_ids, enqueued_since, n);
+    ids := ids || _recent_history(queue_ids, enqueued_since, n - cardinality(ids));
+    if cardinality(ids) < n then
+      return ids;
+    end if;
+  end if;
+  return null;
+end
+$$;
+
+create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.expires_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and first_job.expires_at <= clock);
+end
+$$;
+
+create or replace function _sweep_discarded_jobs(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids constant bigint[] := array(
+    select d.job_id from discarded_job d order by d.job_id limit n for update skip locked);
+  gone bigint[];
+  skipped bigint[];
+begin
+  if cardinality(ids) = 0 then
+    return false;
+  end if;
+  -- An import can bring a job back with the same id.
+  gone := array(
+    select x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  perform _delete_side_rows(gone);
+  -- _sweep_external_ids decides whether an id is free.
+  update job_external_id e
+  set sweep_at = '-infinity'
+  where e.ctid = any (array(
+    select x.ctid from job_external_id x
+    where x.job_id = any (gone) and x.number = 1
+    for update skip locked));
+
+  skipped := _with_postponed_side_rows(gone);
+  delete from discarded_job d where d.job_id = any (ids) and d.job_id <> all (skipped);
+  return found and cardinality(ids) = n;
+end
+$$;
+
+create or replace function _with_postponed_side_rows(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select s.job_id from attempt_start s where s.job_id = any (ids)
+    union
+    select e.job_id from job_error e where e.job_id = any (ids)
+    union
+    select s.job_id from job_step s where s.job_id = any (ids)
+    union
+    select f.job_id from step_failure f where f.job_id = any (ids)
+    union
+    select s.job_id from retry_state s where s.job_id = any (ids)
+    union
+    -- _sweep_discarded_jobs sets the time to -infinity.
+    select x.job_id from job_external_id x where x.job_id = any (ids) and isfinite(x.sweep_at));
+end
+$$;
+
+create or replace function _advice_state()
+returns table (
+  asked_at numeric,
+  sampled_since numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  contended_rate numeric
+)
+language sql
+stable
+set search_path from current
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
+    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;
 
 comment on table queue is
@@ -37671,7 +38211,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0010
+  -- 0011
 $comment$;
 
 comment on function shard_number is $comment$
@@ -40450,13 +40990,13 @@ comment on function _longest_retry_delay is 'Private: returns the retry_max_dela
 
 comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
 
-comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session has just done so. It returns whether the claim may proceed.';
+comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, and returns whether the claim may proceed.';
 
 comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
 
 comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
 
-comment on function _maintenance_is_due is 'Private: returns whether a claim must call _maintain_for_claim.';
+comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
 comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
 
@@ -40897,8 +41437,6 @@ comment on function _missing_schedules is 'Private: returns the pruned schedules
 
 comment on function _slowly_failing_jobs is 'Private: returns the running and retrying jobs that keep failing after long attempts. run_time is that of the last failed attempt, and duration is the time since the first.';
 
-comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
-
 comment on function _early_objects is 'Private: returns the part of _own_objects that the releases up to 0008 install.';
 
 comment on function _ended_transactions is 'Private: returns a number that grows by about one for each writing transaction that ends on the server.';
@@ -40915,7 +41453,7 @@ comment on function _polling_lock_key is 'Private: returns the key of the adviso
 
 comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
 
-comment on function _set_advice_state is 'Private: stores a row of _advice_state for the session''s next call of wait_advice.';
+comment on function _set_advice_state is 'Private: stores a row of _advice_observations for the session''s next wait_advice.';
 
 comment on function _sweep_stopped_attempts is 'Private: checks the first n rows of stopped_attempt and deletes those whose jobs have ended. It returns whether more may be left.';
 
@@ -40930,7 +41468,7 @@ sessions keep waiting for each other in this way. Call it after a notification, 
 * Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
   after an empty claim. Ask again after `valid_ms`, even without a notification.
 
-The function compares the calls of a session, and can keep an advisory lock between them. Call it
+The function compares the calls of a session, and can keep advisory locks between them. Call it
 on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
 keeps its notifications.
 
@@ -40946,13 +41484,51 @@ comment on column stopped_attempt.job_id is 'Id of the job, which may have ended
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';
 
+comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
+comment on function _claim_must_maintain is 'Private: returns whether a claim maintains its queue, unless another session does.';
+
+comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+
+comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
+
+comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_partitions.';
+
+comment on function _is_maintained_by_others is 'Private: returns whether a claim can skip the maintenance that is due, because another session is maintaining the queue or has just done so.';
+
+comment on function _is_worker_label is 'Private: returns whether a claim accepts this value as `worker`.';
+
+comment on function _lost_race is 'Private: finds out cheaply whether another session has left a claim nothing to do. It returns `empty` if no job is due, `locked` if another transaction has locked the only due job, and null if the claim must run.';
+
+comment on function _next_side_row_check is 'Private: returns one row with the time at which a sweep next checks a side row that lives as long as its job is stored.';
+
+comment on function _recent_history is 'Private: returns the ids of up to n jobs of these queues that have ended since a time.';
+
+comment on function _record_discarded_jobs is 'Private: makes the next sweep delete the side rows that remain of jobs that have left history early.';
+
+comment on function _sampling_lock_key is 'Private: returns the key of the advisory lock that selects one consumer to read pg_locks in the interval with this number.';
+
+comment on function _search_history_index is 'Private: returns fewer than n ids that include all jobs of done_job that match a filter, or null if no index narrows the search that far.';
+
+comment on function _starts_with_expired_job is 'Private: returns whether the first unclaimed job of any lane of a queue has expired.';
+
+comment on function _sweep_discarded_jobs is 'Private: deletes the remaining side rows of up to n jobs in discarded_job, and returns whether more may be due.';
+
+comment on function _with_postponed_side_rows is 'Private: returns those of the jobs that have a side row whose next check _next_side_row_check may have chosen.';
+
+comment on table discarded_job is 'Jobs that have left history early and may still have side rows.';
+
+comment on column discarded_job.job_id is 'Id of the deleted job.';
+
+comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0010');
+insert into alembic_version (version_num) values ('0011');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -40964,7 +41540,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0010' then
+elsif replace(installed, 'base', '0000') < '0011' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
