@@ -46,8 +46,7 @@ def _before_enqueue_tree(node: object) -> None:
 
 def _default_connection(kind: type, alias: str) -> Any:
     """Return Django's connection, or None if the call must open its own."""
-    # An async call uses the connection of another thread, which may be in a transaction.
-    if kind is Client and must_avoid_django():
+    if must_avoid_django(is_async=kind is AsyncClient):
         return None
     return ConnectionProxy(connections, alias)
 

@@ -17,15 +17,18 @@ from weakref import WeakKeyDictionary
 
 from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import request_started
-from django.db import connections
+from django.db import DatabaseError, connections
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
+from psycopg.pq import TransactionStatus
 
 from .._db import _fork
 from .._db._inherited_pools import has_threads, may_be_inherited
 from .._db._psycopg_private import idle_connections
 from .._db._server_warnings import log
 from . import _settings
+
+_BEGUN = (TransactionStatus.INTRANS, TransactionStatus.INERROR)
 
 
 class _Sessions:
@@ -38,6 +41,10 @@ class _Sessions:
 
     def reset_in_child(self) -> None:
         self.may_be_inherited, self.has_warned = True, False
+
+    def of_alias(self, alias: str) -> list[Any]:
+        """Return the wrappers of all threads for one database."""
+        return [wrapper for wrapper in self.opened_by.copy() if wrapper.alias == alias]
 
     def is_inherited(self, wrapper: Any) -> bool:
         """Return whether the wrapper has a connection that another process has opened."""
@@ -54,22 +61,23 @@ def _record(connection: Any, **_: object) -> None:
         _sessions.opened_by[connection] = os.getpid()
 
 
-def must_avoid_django() -> bool:
-    """Return whether a call of this thread must not run on Django's connection."""
+def must_avoid_django(*, is_async: bool) -> bool:
+    """Return whether a call must not run on Django's connection. Warn if that is inherited."""
     _fork.notice()
     if not _sessions.may_be_inherited:
         return False
     own: Any = connections[_settings.alias()]
-    if _in_transaction(own) or not (_sessions.is_inherited(own) or _has_inherited_pool(own)):
+    # An async call uses the connection of another thread, which can be any of them.
+    candidates = _sessions.of_alias(own.alias) if is_async else [own]
+    if not _has_inherited_pool(own) and not any(map(_sessions.is_inherited, candidates)):
         return False
     if not _sessions.has_warned:
         _sessions.has_warned = True
         log.warning(
-            "this process has inherited Django's connection or pool, so each call of the client"
-            " opens a connection. Call connection.close() and connection.close_pool() before"
-            " the fork"
+            "this process has inherited Django's connection or pool, and shares its sessions with"
+            " the parent. Call connection.close() and connection.close_pool() before the fork"
         )
-    return True
+    return not any(map(_in_transaction, candidates))
 
 
 @receiver(request_started)
@@ -89,15 +97,18 @@ def _replace_inherited_sessions(own: Any) -> None:
         if not _sessions.may_be_inherited:
             return  # another thread has just replaced them
         has_inherited_pool = _has_inherited_pool(own)
-        for wrapper in _sessions.opened_by.copy():
-            if wrapper.alias != own.alias or wrapper.connection is None or _in_transaction(wrapper):
+        for wrapper in _sessions.of_alias(own.alias):
+            if wrapper.connection is None or _in_transaction(wrapper):
                 continue
             # The child may have borrowed one of the pool's connections itself.
             if has_inherited_pool or _sessions.is_inherited(wrapper):
                 _fork.detach(wrapper.connection)
                 wrapper.connection = None
         if own.connection is None:
-            own.close()  # a backend such as django-tenants then forgets the session's settings
+            # A backend such as django-tenants then forgets the session's settings. Django rejects
+            # the call if gevent has patched since the wrapper was created.
+            with suppress(DatabaseError):
+                own.close()
         if has_inherited_pool:
             _close_inherited_pool(own)
         _sessions.may_be_inherited = False
@@ -120,4 +131,7 @@ def _close_inherited_pool(wrapper: Any) -> None:
 
 def _in_transaction(wrapper: Any) -> bool:
     """Such a connection stays, because a new one would commit each remaining statement."""
-    return wrapper.connection is not None and (wrapper.in_atomic_block or not wrapper.autocommit)
+    if (conn := wrapper.connection) is None:
+        return False
+    has_begun = conn.info.transaction_status in _BEGUN  # also after the application's own BEGIN
+    return has_begun or wrapper.in_atomic_block or not wrapper.autocommit

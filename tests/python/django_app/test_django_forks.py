@@ -8,9 +8,10 @@ SCRIPT = """
 import ctypes, os, time
 
 import psycopg
+from asgiref.sync import async_to_sync
 from django.core.signals import request_started
 from django.db import connection, transaction
-from pgq_sql.django import client
+from pgq_sql.django import async_client, client
 
 def session():
     with connection.cursor() as cursor:
@@ -24,7 +25,12 @@ def view():
     return session()
 
 def call():
-    job_id = client.enqueue("q").job_id
+    return session_of(client.enqueue("q").job_id)
+
+def async_call():
+    return session_of(async_to_sync(async_client.enqueue)("q").job_id)
+
+def session_of(job_id):
     with psycopg.connect(**connection.get_connection_params()) as own:
         [(started_at,)] = own.execute("select at from starts where id = %s", [job_id])
     return started_at.timestamp()
@@ -43,7 +49,7 @@ while connection.pool and connection.pool.get_stats()["pool_available"] < 3:
     time.sleep(0.01)
 before = session()
 for fork in os.fork, ctypes.PyDLL(None).fork:
-    for first_use in view, call:
+    for first_use in view, call, async_call:
         time.sleep(0.05)  # the pool's threads must not be waiting for the GIL
         forked_at = time.time()
         if (pid := fork()) == 0:
@@ -62,14 +68,15 @@ print(len(client.list_jobs()))
 @pytest.mark.parametrize("setting", [{"CONN_MAX_AGE": 600}, {"OPTIONS": {"pool": True}}], ids=str)
 def test_each_process_has_its_own_session(project, setting):
     project.write("settings.py", f"DATABASES['default'] |= {setting}\n")
-    assert project.script(SCRIPT).stdout == "4\n"
+    assert project.script(SCRIPT).stdout == "6\n"
 
 
 TRANSACTIONS = """
 import ctypes, os
 
+from asgiref.sync import async_to_sync
 from django.db import connection, transaction
-from pgq_sql.django import client
+from pgq_sql.django import async_client, client
 
 client.create_queue("q")
 if os.fork() == 0:
@@ -84,13 +91,22 @@ for fork in os.fork, ctypes.PyDLL(None).fork:
         transaction.rollback()
         os._exit(0)
     assert os.wait()[1] == 0
+if os.fork() == 0:
+    connection.cursor().execute("begin")
+    client.enqueue("q", "rolled back")
+    async_to_sync(async_client.enqueue)("q", "rolled back")
+    connection.cursor().execute("rollback")
+    os._exit(0)
+assert os.wait()[1] == 0
 print(*[job.payload for job in client.list_jobs()])
 """
 
 
 @needs_fork
 def test_a_childs_first_call_stays_in_its_transaction(project):
-    assert project.script(TRANSACTIONS).stdout == "committed\n"
+    done = project.script(TRANSACTIONS)
+    assert done.stdout == "committed\n"
+    assert done.stderr.count("has inherited Django's connection") == 4
 
 
 SESSION_STATE = """

@@ -1,5 +1,7 @@
 """Under gevent, the dashboard neither fails nor blocks the site's other requests."""
 
+from support.client.forks import needs_fork
+
 SETTINGS = """
 INSTALLED_APPS = ["pgq_sql.django"]
 ALLOWED_HOSTS = ["testserver"]
@@ -71,3 +73,30 @@ def test_the_site_runs_queries_while_a_page_waits(project, client):
 
     assert "Traceback" not in done.stderr
     assert client.resume_queue("q")
+
+
+PATCHED_LATE = """
+import os
+
+import django
+django.setup()
+
+from django.core.signals import request_started
+from django.db import connection
+from gevent import monkey, spawn
+
+connection.vendor  # creates the wrapper, as the import of a model does
+if os.fork() == 0:
+    monkey.patch_all()
+    spawn(request_started.send, None).get()
+    print("answered", flush=True)
+    os._exit(0)
+os.wait()
+"""
+
+
+@needs_fork
+def test_a_request_without_queries_works_if_gevent_patches_after_the_fork(project):
+    project.write("settings.py", SETTINGS)
+    done = project.python("-c", PATCHED_LATE, env={"DJANGO_SETTINGS_MODULE": "settings"})
+    assert done.stdout == "answered\n", done.stderr
