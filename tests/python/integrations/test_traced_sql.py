@@ -81,6 +81,7 @@ def test_the_commenter_does_not_fail_the_dashboards_calls(client, database, expo
     with (
         ConnectionPool(database, min_size=1) as pool,
         Client(pool if has_pool else database) as own,
+        closing(TimedDatabase(database_of(own), 5000)) as timed,
+        timed.borrow() as conn,
     ):
-        with closing(TimedDatabase(database_of(own), 5000)) as timed, timed.borrow() as conn:
-            assert conn.execute("show statement_timeout").fetchone() == ("5s",)
+        assert conn.execute("show statement_timeout").fetchone() == ("5s",)

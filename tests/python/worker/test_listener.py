@@ -72,9 +72,10 @@ def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypa
     with running(worker):
         wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
         worker._options = replace(worker._options, listener_dsn=database)
-        # Give the next probe enough time on a loaded machine.
+        # Give the next probe enough time on a loaded machine. A probe that has already connected
+        # to the other database can also get this timeout, and must end before the test's.
         access = worker._dispatcher._access
-        access.timings = replace(access.timings, probe_timeout=WAIT_TIMEOUT)
+        access.timings = replace(access.timings, probe_timeout=WAIT_TIMEOUT / 4)
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         client.enqueue("q")
         record.wait(1)
