@@ -240,10 +240,12 @@ def test_each_thread_runs_its_job_in_its_own_transaction(app, client, database):
     def enqueue(n):
         with psycopg.connect(database) as conn:
             job = whose.using(conn=conn if n % 2 else None).enqueue()
-        return job.result(0) == threading.get_ident()
+        return job, threading.get_ident()
 
     with ThreadPoolExecutor(4) as threads:
-        assert all(threads.map(enqueue, range(8)))
+        jobs, idents = zip(*threads.map(enqueue, range(8)), strict=True)
+    # During another thread's enqueue, `result` would use that thread's connection.
+    assert tuple(job.result(0) for job in jobs) == idents
 
 
 def test_a_thread_for_which_a_task_waits(app, monkeypatch):
