@@ -31,12 +31,6 @@ BOUND = 250
 UNSAMPLED_BOUND = 1000
 """The bound of all counts if `estimate_jobs` is unavailable, because any queue may be large."""
 
-_MAX_COUNTED_HISTORY = 2000
-"""The estimate above which a queue's part of a large history is not counted.
-
-Its jobs lie between those of other queues, so a count would read about one page for each.
-"""
-
 _RECOUNTED = 20
 """The number of smaller queues that get a query of their own beside a large one."""
 
@@ -112,11 +106,7 @@ class Figures:
 
     def is_large(self, queue: str | None, history: bool = False) -> bool:
         """Return whether a queue's live and dead jobs, or its history, are too many to count."""
-        if not self.has_sample or (queue, history) in self._large:
-            return True
-        if history and (None, True) in self._large:
-            return self.estimate(HISTORY, queue=queue).value > _MAX_COUNTED_HISTORY
-        return False
+        return not self.has_sample or (queue, history) in self._large
 
     def bound(self, queue: str | None) -> int:
         """Return the number of jobs at which to stop counting."""

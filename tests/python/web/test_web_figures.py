@@ -119,7 +119,7 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
     assert counts == [(row.task, row.queued) for row in client.task_stats("large")]
 
 
-def test_a_medium_queue_in_a_large_history_has_an_estimate(page, url, client, conn):
+def test_the_smallest_queues_in_a_large_history_are_counted(page, url, client, conn, monkeypatch):
     for queue, jobs in {"q": 160_000, "medium": 20_000, "small": 30}.items():
         client.create_queue(queue)
         conn.execute(
@@ -130,9 +130,19 @@ def test_a_medium_queue_in_a_large_history_has_an_estimate(page, url, client, co
             from pgq_sql._find_queue(%s) q, generate_series(1, %s)""",
             [queue, jobs],
         )
-    for queue, count in {"medium": r"~[12]\d,000", "small": r"[^~]30\b"}.items():
+    for queue, count in {"q": "~1", "medium": "[^~]20,000", "small": r"[^~]30\b"}.items():
         page.goto(f"{url}/jobs?queue={queue}&state=dead")
         expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(count))
+
+    def time_out_in_history(request, *arguments, state):
+        if state == "done":
+            raise psycopg.errors.QueryCanceled
+        return matching(request, *arguments, state=state)
+
+    matching = _counts.matching
+    monkeypatch.setattr(_counts, "matching", time_out_in_history)
+    page.goto(f"{url}/jobs?queue=medium&state=dead")
+    expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(r"~[12]\d,000"))
 
 
 @pytest.mark.parametrize("other_queues", [0, 10])

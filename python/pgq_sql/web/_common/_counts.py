@@ -6,6 +6,7 @@ import json
 from collections.abc import Sequence
 from typing import TypeAlias, get_args
 
+from psycopg.errors import QueryCanceled
 from starlette.requests import Request
 
 from ...client._figures import EXACT, HISTORY, LIVE, SUBSTATES, UNSAMPLED_BOUND, Count, Figures
@@ -96,7 +97,12 @@ def _of_state(
     """Count or estimate the matches in one state. Return None if that would be costly."""
     queue = conditions.get("queue")
     if not known.is_large(queue, state in HISTORY) or conditions.keys() & {"ids", "external_id"}:
-        return matching(request, job_filter, EXACT, state=state)
+        try:
+            return matching(request, job_filter, EXACT, state=state)
+        except QueryCanceled:
+            # In a large history, each job of a small queue can need a page from the disk.
+            if not (state in HISTORY and known.has_sample and known.is_large(None, history=True)):
+                raise
     if known.has_sample:
         can_estimate = conditions.keys() <= set(_SAMPLED)
         return known.estimate([state], 0, *map(conditions.get, _SAMPLED)) if can_estimate else None
