@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from pgq_sql.worker._core._poll_policy import NOTIFIED_OF_BLOCKED
+from pgq_sql.worker._core._poll_policy import NOTIFIED_OF_BLOCKED, Answer
 from support.worker.simulation import Simulation
 
 ROUND_TRIPS = 0.01
@@ -301,6 +301,21 @@ def test_under_contention_a_lone_worker_at_a_limit_keeps_the_advised_pause():
     simulation.run(5)
     simulation.is_blocked = False
     assert simulation.run(0.01 + ROUND_TRIPS)["jobs"]
+
+
+@pytest.mark.parametrize("workers", [1, 4])
+def test_under_contention_a_locked_job_does_not_slow_the_winner(workers):
+    simulation = Simulation(workers=workers, slots=3, round_trip=0.004)
+    simulation.claim_commit = 0.003
+    offer(simulation, 5, 2, duration=0)
+    simulation.advise(0.01)
+    for _ in range(5):
+        for worker in simulation.workers:
+            locked = Answer("blocked", awaits_commit=True)
+            worker.policy("q").end_poll(simulation.now, locked, set())
+        simulation.run(random.uniform(2, 3))
+        simulation.enqueue(duration=0)
+        assert simulation.run(0.01 + ROUND_TRIPS)["jobs"] == 1
 
 
 def test_under_contention_a_frozen_winner_delays_a_job_by_a_second_at_most(contended_fleet):

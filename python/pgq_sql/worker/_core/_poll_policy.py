@@ -131,8 +131,10 @@ class PollPolicy:
     is_listening: bool = False
     advised_pause: float | None = None
     """The pause while `wait_advice` tells the worker to poll instead of listening."""
+    expects_handover: bool = False
+    """True if another worker has won the last races for announced jobs, and has not handed over."""
     has_lost: bool = False
-    """True if another transaction has taken or locked the last job, with no handover since."""
+    """True if this worker expects a handover, and has also lost the last job that it has seen."""
     owes_handover: bool = False
     """True if this worker has won the race for a job, so that other workers may be deferring."""
 
@@ -216,7 +218,8 @@ class PollPolicy:
 
     def receive_handover(self) -> None:
         """Stop deferring notifications and advised polls."""
-        self.deferral, self.has_lost = 0.0, False
+        self.deferral = 0.0
+        self.expects_handover = self.has_lost = False
         if self.advised_pause is not None:
             self.pause = 0.0
             self.planned_at = min(self.planned_at, self.answered_at + self._time_to_next_poll())
@@ -241,10 +244,7 @@ class PollPolicy:
     ) -> None:
         """Choose the state and the time of the next poll from the answer to this one."""
         event = self._event(now, answer, reasons, under_load)
-        if answer.has_jobs:
-            self.has_lost = False
-        elif self._shows_other_winner(event, answer):
-            self.has_lost = True
+        self._record_loss(event, answer)
         self._apply(event)
         self.deferral = self._next_deferral(event)
         self.pause = self._next_pause(event, answer)
@@ -271,10 +271,19 @@ class PollPolicy:
         was_due = self.answer.due_in is not None and now >= self.answered_at + self.answer.due_in
         return TOOK_ALL if was_announced or was_due else TOOK_SOME
 
-    def _shows_other_winner(self, event: Event, answer: Answer) -> bool:
+    def _record_loss(self, event: Event, answer: Answer) -> None:
+        if answer.has_jobs:
+            self.has_lost = False
+            if self.is_listening:
+                self.expects_handover = False
+            return
         # One false wakeup is no proof: a notification can arrive after its job was claimed.
         is_second_miss = event is FALSE_WAKEUP and self.state is DEFERRING
-        return answer.awaits_commit or (is_second_miss and answer.outcome == "idle")
+        if is_second_miss and (answer.outcome == "idle" or answer.awaits_commit):
+            self.expects_handover = self.has_lost = True
+        elif answer.awaits_commit:
+            # A locked job alone shows no winner, because any transaction may hold the lock.
+            self.has_lost = self.expects_handover
 
     def _apply(self, event: Event) -> None:
         self.state = TRANSITIONS[self.state].get(event, self.state)
