@@ -135,14 +135,16 @@ def test_the_smallest_queues_in_a_large_history_are_counted(page, url, client, c
         expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(count))
 
     def time_out_in_history(request, *arguments, state):
-        if state == "done":
+        if "done" in state:  # one state, or a tuple of states
             raise psycopg.errors.QueryCanceled
         return matching(request, *arguments, state=state)
 
     matching = _counts.matching
     monkeypatch.setattr(_counts, "matching", time_out_in_history)
-    page.goto(f"{url}/jobs?queue=medium&state=dead")
-    expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(r"~[12]\d,000"))
+    client.enqueue("small", 0)
+    for queue, count in {"medium": r"~[12]\d,000", "small": "~"}.items():
+        page.goto(f"{url}/jobs?queue={queue}&state=dead")
+        expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(count))
 
 
 @pytest.mark.parametrize("other_queues", [0, 10])

@@ -117,6 +117,6 @@ def _of_all_states(
     total = sum((counts[state] for state in get_args(State)), Count(0))
     # Each count has its own snapshot, so the sum can include a moving job twice.
     is_large = known.is_large(queue) or known.is_large(queue, history=True)
-    if not is_large and 0 < total.value <= _RECOUNTED:
+    if not is_large and not total.more and 0 < total.value <= _RECOUNTED:
         return matching(request, job_filter, EXACT, state=get_args(State))
     return total
