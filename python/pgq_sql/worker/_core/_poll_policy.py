@@ -130,11 +130,7 @@ class PollPolicy:
     """The time after a poll for which the state DEFERRING holds back notifications."""
     is_listening: bool = False
     advised_pause: float | None = None
-    """The pause while `wait_advice` tells the worker to poll instead of listening."""
-    expects_handover: bool = False
-    """True if another worker has won the last races for announced jobs, and has not handed over."""
-    has_lost: bool = False
-    """True if this worker expects a handover, and has also lost the last job that it has seen."""
+    """The longest pause while `wait_advice` tells the worker to poll instead of listening."""
     owes_handover: bool = False
     """True if this worker has won the race for a job, so that other workers may be deferring."""
 
@@ -217,12 +213,8 @@ class PollPolicy:
             self.pause = self.deferral = 0.0
 
     def receive_handover(self) -> None:
-        """Stop deferring notifications and advised polls."""
+        """Stop deferring notifications."""
         self.deferral = 0.0
-        self.expects_handover = self.has_lost = False
-        if self.advised_pause is not None:
-            self.pause = 0.0
-            self.planned_at = min(self.planned_at, self.answered_at + self._time_to_next_poll())
         self._apply(HANDOVER)
 
     def take_handover(self) -> bool:
@@ -244,7 +236,6 @@ class PollPolicy:
     ) -> None:
         """Choose the state and the time of the next poll from the answer to this one."""
         event = self._event(now, answer, reasons, under_load)
-        self._record_loss(event, answer)
         self._apply(event)
         self.deferral = self._next_deferral(event)
         self.pause = self._next_pause(event, answer)
@@ -270,20 +261,6 @@ class PollPolicy:
         was_announced = reasons & NOTIFICATIONS or not self.expects_notification
         was_due = self.answer.due_in is not None and now >= self.answered_at + self.answer.due_in
         return TOOK_ALL if was_announced or was_due else TOOK_SOME
-
-    def _record_loss(self, event: Event, answer: Answer) -> None:
-        if answer.has_jobs:
-            self.has_lost = False
-            if self.is_listening:
-                self.expects_handover = False
-            return
-        # One false wakeup is no proof: a notification can arrive after its job was claimed.
-        is_second_miss = event is FALSE_WAKEUP and self.state is DEFERRING
-        if is_second_miss and (answer.outcome == "idle" or answer.awaits_commit):
-            self.expects_handover = self.has_lost = True
-        elif answer.awaits_commit:
-            # A locked job alone shows no winner, because any transaction may hold the lock.
-            self.has_lost = self.expects_handover
 
     def _apply(self, event: Event) -> None:
         self.state = TRANSITIONS[self.state].get(event, self.state)
@@ -324,17 +301,14 @@ class PollPolicy:
             return jittered(self.deferral)
         if outcome == "rejected":
             return jittered(self.poll_interval)
-        pause = jittered(self._limited_pause())
-        if self.advised_pause is not None:
-            pause = min(pause, self._limited_pause())  # this pause is an upper limit
+        # The advised pause is an upper limit, so the jitter may only shorten it.
+        pause = min(jittered(self._limited_pause()), self.advised_pause or math.inf)
         if self.answer.awaits_commit:
             pause = min(pause, self.timings.first_listening_pause)
         return pause if due_in is None else min(pause, max(due_in, MIN_PAUSE))
 
     def _was_race(self, answer: Answer, reasons: set[Reason]) -> bool:
         """Return whether idle workers competed with this claim. In a backlog, none do."""
-        if self.advised_pause is not None:
-            return answer.outcome == "idle" or self.state is not BUSY
         return self.is_listening and (answer.outcome == "idle" or NOTIFIED in reasons)
 
     def _doubled(self, seconds: float) -> float:
@@ -342,9 +316,8 @@ class PollPolicy:
 
     def _limited_pause(self) -> float:
         if self.advised_pause is not None:
-            # The winner keeps the advised pause, so the others defer their polls more and more.
-            deferral = min(self.pause, self.timings.max_deferral) if self.has_lost else 0.0
-            return min(max(self.advised_pause, deferral), self.poll_interval)
+            # Without notifications, no worker can tell whether another one will take the next job.
+            return min(self.advised_pause, self.poll_interval)
         pause = max(self.pause, self.timings.first_poll_pause)
         # A long poll_interval is meant to let the server sleep, so the pause soon jumps to it.
         is_short = pause <= min(self.timings.max_short_poll_pause, self.poll_interval)
