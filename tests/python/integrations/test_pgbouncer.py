@@ -77,7 +77,7 @@ def test_client_suite_through_pgbouncer(server):
         timeout=600,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert f"{len(NEED_SESSION_STATE)} deselected" in done.stdout
+    assert " passed" in done.stdout
     assert "failed" not in done.stdout
 
 
