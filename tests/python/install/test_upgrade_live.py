@@ -324,6 +324,12 @@ def test_call_in_progress_succeeds_after_the_migration(
     caller, migrator, blocker = session(), session(), session()
     check_calls(caller, start)  # Compiles the old functions and caches their plans.
     history = value(conn, "select count(*) from done_jobs")
+    if case == "claim":
+        # A claim does not reach the pause if its queue has nothing to sweep.
+        conn.execute(
+            "insert into passed_over (queue_id, group_key)"
+            " select id, 'g' from queue where name = 'unused'"
+        )
     migrator.execute(script(start, end))
     if lock:
         begin(blocker, lock)
