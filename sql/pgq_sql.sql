@@ -44149,11 +44149,10 @@ comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s
 --         * asked_at: the last call;
 --         * sampled_since: the first call after a silence or after polling;
 --         * sampling_key: the sampling lock, if the session holds it;
---         * polled_since: the first advice to poll after a longer time without any;
 --         * polled_until: when the last advice to poll expired;
 --         * waited: the total wait for the lock of NOTIFY since a call last found no waiter;
 --         * counted_at, counted: the start of the current measurement of _ended_transactions;
---         * held_key, held_until: the polling lock, if the session holds it, and until when;
+--         * held_key: the polling lock, if the session holds it;
 --         * contended_rate: the transactions per second before the session took that lock.
 --         The planner inlines this function.
 create or replace function _advice_observations()
@@ -44161,13 +44160,11 @@ returns table (
   asked_at numeric,
   sampled_since numeric,
   sampling_key bigint,
-  polled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
   counted bigint,
   held_key bigint,
-  held_until numeric,
   contended_rate numeric
 )
 language sql
@@ -44176,9 +44173,8 @@ as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_since numeric,
-    polled_until numeric, waited numeric, counted_at numeric, counted bigint, held_key bigint,
-    held_until numeric, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
+    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;
 
 comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
@@ -44747,8 +44743,7 @@ $comment$;
 -- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
 --         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
 --         Polling removes the waiters, so their absence cannot end it. It ends when the server's
---         transactions have become much rarer, after a time that grows while the contention
---         returns, or else with the period.
+--         transactions have become much rarer, or else with the period.
 create or replace function wait_advice()
 returns table (poll_ms integer, valid_ms integer)
 language plpgsql
@@ -44761,8 +44756,6 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
-  first_polling constant numeric := 2.0;
-  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
@@ -44782,9 +44775,6 @@ begin
   select * into state from _advice_observations();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 
-  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
-    state.polled_since := asked_at;
-  end if;
   if state.sampling_key is not null then
     perform pg_advisory_unlock(state.sampling_key);
     state.sampling_key := null;
@@ -44792,7 +44782,6 @@ begin
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
-    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
@@ -44800,7 +44789,6 @@ begin
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
-    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
@@ -44838,9 +44826,6 @@ begin
       if pg_try_advisory_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
-        -- The cause may be a short stall of commits, whose end does not lower the rate.
-        state.held_until :=
-          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;

@@ -5,13 +5,11 @@ returns table (
   asked_at numeric,
   sampled_since numeric,
   sampling_key bigint,
-  polled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
   counted bigint,
   held_key bigint,
-  held_until numeric,
   contended_rate numeric
 )
 language sql
@@ -20,9 +18,8 @@ as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_since numeric,
-    polled_until numeric, waited numeric, counted_at numeric, counted bigint, held_key bigint,
-    held_until numeric, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
+    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;
 
 comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
@@ -1893,8 +1890,6 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
-  first_polling constant numeric := 2.0;
-  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
@@ -1914,9 +1909,6 @@ begin
   select * into state from _advice_observations();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 
-  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
-    state.polled_since := asked_at;
-  end if;
   if state.sampling_key is not null then
     perform pg_advisory_unlock(state.sampling_key);
     state.sampling_key := null;
@@ -1924,7 +1916,6 @@ begin
 
   -- 1. End the polling that this session has begun.
   if state.held_key <> polling_key
-    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
@@ -1932,7 +1923,6 @@ begin
   then
     perform pg_advisory_unlock(state.held_key);
     state.held_key := null;
-    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
@@ -1970,9 +1960,6 @@ begin
       if pg_try_advisory_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
-        -- The cause may be a short stall of commits, whose end does not lower the rate.
-        state.held_until :=
-          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;

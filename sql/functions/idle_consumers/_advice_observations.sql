@@ -6,11 +6,10 @@
 --         * asked_at: the last call;
 --         * sampled_since: the first call after a silence or after polling;
 --         * sampling_key: the sampling lock, if the session holds it;
---         * polled_since: the first advice to poll after a longer time without any;
 --         * polled_until: when the last advice to poll expired;
 --         * waited: the total wait for the lock of NOTIFY since a call last found no waiter;
 --         * counted_at, counted: the start of the current measurement of _ended_transactions;
---         * held_key, held_until: the polling lock, if the session holds it, and until when;
+--         * held_key: the polling lock, if the session holds it;
 --         * contended_rate: the transactions per second before the session took that lock.
 --         The planner inlines this function.
 create or replace function _advice_observations()
@@ -18,13 +17,11 @@ returns table (
   asked_at numeric,
   sampled_since numeric,
   sampling_key bigint,
-  polled_since numeric,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
   counted bigint,
   held_key bigint,
-  held_until numeric,
   contended_rate numeric
 )
 language sql
@@ -33,7 +30,6 @@ as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_since numeric,
-    polled_until numeric, waited numeric, counted_at numeric, counted bigint, held_key bigint,
-    held_until numeric, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
+    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
 $$;

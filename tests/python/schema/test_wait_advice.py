@@ -96,19 +96,12 @@ def test_polling_ends_on_an_idle_server_after_a_stall(consumer):
 
 
 def test_under_lasting_load_one_sample_ends_each_trial_of_notifications(polling):
-    for end in (2100, 6610, 20_120, 30_000, 60_000):
+    for end in (30_000, 60_000):
         polling.time_until(None, [0], rate=1000)
         assert polling.now == end
         assert polling.time_until(10, [4]) == 10
     assert polling.time_until(None, [0], rate=0) <= 1000
     assert scalar(polling.conn, HELD) == 1  # the sampling lock
-
-
-def test_polling_is_short_again_after_a_quiet_time(polling):
-    for _ in range(2):
-        assert polling.time_until(None, [0], rate=1000) == 2000
-        assert polling.time_until(10, [0]) is None
-        assert polling.time_until(10, [13])
 
 
 def test_one_consumer_in_each_interval_reads_the_locks(consumer, connect):
