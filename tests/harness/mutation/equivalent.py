@@ -95,6 +95,9 @@ EQUIVALENT = {
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
+    "_lost_race/fence/j.lease_until is null (after = due_job and)": (
+        "the claim runs, and checks the lease itself"
+    ),
     "_own_run_at/comparison/j.resume_at < j.run_at": "the two times are equal at the boundary",
     "_park_group_jobs/fence/x.lease_until is null (after _turn_holds_slot() and x.run_at <= clock and)": (
         "the group lock excludes claims"
@@ -121,6 +124,9 @@ EQUIVALENT = {
     "_prepare_claim/clock/_pause_end(id) > _now()": "affects only a pause that ends during the claim",
     "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
+    "_starts_with_expired_job/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
+        "the second job also shows a run of expired jobs"
+    ),
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (
         "concurrent sweeps skip each other's rows"
@@ -148,6 +154,9 @@ EQUIVALENT = {
     ),
     "resume_group/clock/paused_until = _now()": "the pause has ended either way",
     "set_group_limits/clock/_now()": "changes only when a sweep deletes the unused row",
+    "settle_and_claim/clock/_now() (after queues[1]; observed_at :=)": (
+        "the call has not waited for a row lock, and returns no run_at to compare"
+    ),
     "subscribe/clock/_now()": "the timestamp is informational",
     "_apply_import/clock/_now() (after state) select _imported_id(r.job_id),)": (
         "due for a sweep either way"

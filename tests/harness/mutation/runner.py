@@ -44,8 +44,6 @@ RACES = sorted(
     {*TESTS.glob("races/test_*.py"), *TESTS.rglob("test_interleavings*.py")}
     - {TESTS / "races/test_injection.py"}
 )
-MAX_RACE_FILES = 4
-"""The number of race test files to try for one mutant."""
 LOAD_TESTS = (
     "faults/test_stress.py::test_nothing_is_lost_doubled_or_stranded",
     "faults/test_order.py::test_order_and_limits_hold",
@@ -96,10 +94,13 @@ class MutantRunner:
             return found
         with self._profile_lock:
             profile = self.profile
-        races = [str(file) for file in profile.order(mutant.function, RACES)[:MAX_RACE_FILES]]
-        return self._failing_file(mutant, profile.order(mutant.function, FILES)) or self.pytest(
-            *races, *LOAD_TESTS, mutant=mutant.name
-        )
+        if found := self._failing_file(mutant, profile.order(mutant.function, FILES)):
+            return found
+        # In one run, these tests could exceed TIMEOUT, which would count as a detection.
+        for test in (*profile.order(mutant.function, RACES), *LOAD_TESTS):
+            if found := self.pytest(str(test), mutant=mutant.name):
+                return found
+        return None
 
     def failing_without_mutant(self, killers: Iterable[str]) -> str | None:
         """Returns the first of these tests that also fails without a mutant."""

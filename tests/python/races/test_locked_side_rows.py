@@ -163,3 +163,16 @@ def test_sweep_skips_a_locked_record_of_a_discarded_job(stage):
     sweep, left = "count(*) > 0 from sweep()", "count(*) from discarded_job"
     stage.race(Race([], lock_all("discarded_job"), sweep, True, [], then={left: 1}))
     assert stage.select(sweep, left) == 0
+
+
+def test_sweep_skips_the_locked_external_id_of_a_discarded_job(stage):
+    given = [
+        "alter_queue('q', keep_done => '1 day')",
+        """enqueue('q', options => '{"external_id": "order-1"}')""",
+        "ack(job_id, token) from claim('q', 'w')",
+        late("count(*) from sweep()"),
+        "discard_done(1)",
+    ]
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from job_external_id"
+    stage.race(Race(given, lock_all("job_external_id"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, sweep, left) == 0

@@ -63,6 +63,26 @@ def test_a_job_does_not_wait_for_the_maintenance_of_another_claim(sessions):
         assert claim(other) == [("claimed", 0), ("idle", None)]
 
 
+def test_the_job_at_a_new_watermark_is_claimed(sessions):
+    maintainer, other = sessions
+    maintainer.execute("select enqueue('q'), enqueue('q')")
+    claim(maintainer)
+    for one in sessions:
+        one.execute("set test.seconds = '3 s'")
+    maintainer.execute("select sweep()")
+    assert claim(other)[0][0] == "claimed"
+
+
+def test_a_running_job_does_not_count_as_due(sessions):
+    winner, loser = sessions
+    winner.execute("select enqueue('q')")
+    claim(winner)
+    for one in sessions:
+        one.execute("set test.seconds = '3 s'")
+    with winner.transaction():
+        assert claim(winner)[0][0] == claim(loser)[0][0] == "idle"
+
+
 def test_the_job_of_a_claim_that_rolls_back_is_claimed(sessions):
     winner, loser = sessions
     winner.execute("select enqueue('q')")

@@ -66,8 +66,11 @@ def test_a_claim_that_cannot_maintain_does_not_keep_others_from_it(sessions):
         assert claim_at(second, 20.02) == (1, True)
 
 
-def test_no_claim_reads_a_whole_run_of_expired_jobs(sessions):
+@pytest.mark.parametrize("behind_running_job", [False, True])
+def test_no_claim_reads_a_whole_run_of_expired_jobs(sessions, behind_running_job):
     first, second = sessions
+    if behind_running_job:
+        start_job(first)
     inject(first, redefine("_max_expired_run", "return 10;"))
     first.execute("select enqueue('q', expires_in => '1 s') from generate_series(1, 30)")
     first.execute("select enqueue('q')")
