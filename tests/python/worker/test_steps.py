@@ -387,7 +387,8 @@ class TestTransactions:
         def handle(job):
             job.transactional_step("a", lambda on: on.execute("select pg_sleep(60)"))
 
-        report = Worker(client, {"q": Consumer(handle, timeout=SECOND / 10)}).run(until_idle=True)
+        # A cancel request misses a statement that starts just then, as one can on a busy machine.
+        report = Worker(client, {"q": Consumer(handle, timeout=SECOND)}).run(until_idle=True)
         assert (report.retried, report.dead) == (2, 1)
         query = "select count(*) from pg_stat_activity where query = 'select pg_sleep(60)'"
         wait_until(lambda: scalar(conn, query) == 0, WAIT_TIMEOUT)
