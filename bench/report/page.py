@@ -70,7 +70,11 @@ def _with_origin(table: str, selection: list[str], results: dict[str, Result]) -
         return f"No results are stored. Command: {command}"
     names = [name for argument in selection for name in GROUPS.get(argument, [argument])]
     runs = [results[name] for name in names if name in results]
-    return f"{table}\n\n{origins.rounds(runs)}: {command}"
+    origin, machines = origins.rounds(runs), origins.machines(runs)
+    # If the page's method lists several machines, it does not show which one measured this table.
+    if machines != origins.machines(list(results.values())):
+        origin += f", on {machines}"
+    return f"{table}\n\n{origin}: {command}"
 
 
 if __name__ == "__main__":

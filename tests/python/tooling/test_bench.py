@@ -23,8 +23,8 @@ def bench_server():
         yield server
 
 
-def store(root, name, rounds, release="0.1.0"):
-    about = {"release": release, "machine": "2 CPUs", "versions": "PostgreSQL 18"}
+def store(root, name, rounds, release="0.1.0", machine="2 CPUs"):
+    about = {"release": release, "machine": machine, "versions": "PostgreSQL 18"}
     results.save(root, name, {"environment": about, "rounds": rounds})
 
 
@@ -137,6 +137,14 @@ def test_table_names_each_release_and_number_of_rounds(tmp_path):
     text, _ = page.render(tmp_path).values()
     assert "1 or 3 rounds with release 0.8.0 or 0.9.0: `make bench ARGS='--only life-1 " in text
     assert text.count("PostgreSQL 18") == 1
+
+
+def test_table_names_its_machine_if_another_table_has_another(tmp_path):
+    store(tmp_path, "life-1", [{"pgq_sql": 1, "pgmq": 2}])
+    store(tmp_path, "held-group", [{"fifo": 3, "fifo, empty": 2}], machine="8 CPUs")
+    text, _ = page.render(tmp_path).values()
+    assert "on 2 CPUs: `make bench ARGS='--only life-1 " in text
+    assert "on 8 CPUs: `make bench ARGS='--only groups " in text
 
 
 def test_published_ratios_have_two_significant_digits():
