@@ -28,7 +28,11 @@ def pool_callback(
 
 
 def idle_connections(pool: Pool | AsyncPool) -> Iterable[AnyConnection]:
-    """Return the connections that a pool has not lent."""
+    """Return the connections that a pool has not lent.
+
+    Without `_pool`, a forked child keeps their sockets open, and a switchover does not mark them
+    for replacement.
+    """
     return getattr(pool, "_pool", ())
 
 

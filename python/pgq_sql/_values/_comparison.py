@@ -125,6 +125,7 @@ class Comparison:
 
 
 def _private_attributes(model: BaseModel) -> dict[str, Any]:
+    """Return the attributes that JSON would lose."""
     return getattr(model, "__pydantic_private__", None) or {}
 
 

@@ -92,6 +92,7 @@ def _process(request, bindir):
     settings["external_pid_file"] = directory / "postmaster.pid"
     (directory / "PG_VERSION").touch()
     request.session.addfinalizer(start_watchdog(bindir, directory, directory))
+    # The library creates the cluster with the locale C.UTF-8, or en_US.UTF-8 on macOS.
     fixture = factories.postgresql_proc(
         executable=str(bindir / "pg_ctl"),
         host=LOOPBACK,

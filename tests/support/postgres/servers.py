@@ -116,7 +116,8 @@ class Server:
     def database(self, template=None, *, prefix="pgq_test"):
         """Create a database that belongs to `owner`, yield its name, and drop it."""
         name = f"{prefix}_{secrets.token_hex(6)}"
-        # pytest-postgresql's janitor takes twice as long; see docs/internals/testing.md.
+        # pytest-postgresql's janitor takes twice the CPU time. It opens two connections for each
+        # database, and can use file_copy only on PostgreSQL 18, because it sets file_copy_method.
         # file_copy needs two checkpoints, so it is faster only where fsync is off.
         strategy = "file_copy" if self.temporary else "wal_log"
         create = sql.SQL("create database {} owner {} template {} strategy {}")

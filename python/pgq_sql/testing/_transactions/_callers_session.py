@@ -94,6 +94,7 @@ def watch_attributes(session: Session) -> Callable[[], None]:
                 with suppress(InvalidRequestError):  # a task has deleted or detached the object
                     session.refresh(one, expired)
         if session.in_transaction() and not was_open:
+            # This commit must not expire the reloaded objects again.
             expires, session.expire_on_commit = session.expire_on_commit, False
             try:
                 session.commit()

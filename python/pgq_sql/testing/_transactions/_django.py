@@ -34,6 +34,7 @@ class DjangoTransaction(Transaction):
         def end(raised: bool) -> None:
             try:
                 if self._has_failed():
+                    # Undo the handler's work and callbacks without ending the test's transaction.
                     del self._wrapper.run_on_commit[self._kept_callbacks :]
                     self._roll_back_to(self._handler_savepoints[-1])
                 # In a worker, the handler's transactions would have committed by now.

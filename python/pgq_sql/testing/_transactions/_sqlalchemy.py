@@ -144,6 +144,7 @@ class SessionTransaction(ConnectionTransaction):
     def keep_writes(self) -> None:
         current = self._connection().get_nested_transaction()
         if current is not None and current is not self._outside:
+            # Set the session's savepoint again, so that its rollback keeps a step's writes.
             self.execute(f"savepoint {current._savepoint}")
 
 

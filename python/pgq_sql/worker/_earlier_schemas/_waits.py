@@ -1,4 +1,7 @@
-"""Expresses a wait without `wait_for_any`, which schema 0003 lacks."""
+"""Expresses a wait without `wait_for_any`, which schema 0003 lacks.
+
+The first of several waits then releases the job, and the others follow when it has ended.
+"""
 
 from __future__ import annotations
 

@@ -91,6 +91,7 @@ class _ExitLimit:
         if deadline == math.inf or not hasattr(signal, "pthread_kill"):
             return
         signal.signal(signal.SIGALRM, self._interrupt)
+        # Python would print the exception that ends its wait for threads.
         report = sys.unraisablehook
         sys.unraisablehook = lambda one: None if one.exc_type is _Interrupted else report(one)
         _start_thread(self._watch, max(deadline - time.monotonic(), MIN_WAIT))

@@ -84,7 +84,7 @@ def main(
             preparation, log_settings, label = channel.receive()
             # With this flag, multiprocessing rejects a module that runs the worker on import.
             vars(current_process())["_inheriting"] = True
-            spawn.prepare(preparation)
+            spawn.prepare(preparation)  # imports the main module, as multiprocessing would
             (load,) = channel.receive()
             application = load()
             del vars(current_process())["_inheriting"]
