@@ -5,7 +5,7 @@ import threading
 import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import psycopg
 from psycopg import sql
@@ -15,7 +15,7 @@ from bench.scenarios.payloads import document
 from harness.backlog import app, rewrites
 from harness.backlog.app import AFFECTED, HEALTHY
 from harness.load.worker_process import WorkerProcess, guide_command, shut_down
-from support.postgres.servers import wait_until
+from support.postgres.servers import ROOT, wait_until
 
 MAX_MEDIAN_DELAY = 0.25
 MAX_DELAY = 2
@@ -30,6 +30,7 @@ FOLLOW_UPS = "follow-ups"
 PAYLOAD_BYTES = 500
 PAYLOAD = f'{{"document": {document(PAYLOAD_BYTES)}}}'
 BATCH = 10_000
+BURST = 50
 TRAFFIC_PAUSE = 0.1
 START_TIMEOUT = 120
 LAST_JOBS_SECONDS = 10
@@ -38,6 +39,9 @@ LAST_JOBS_SECONDS = 10
 CREATE_QUEUE = """select pgq_sql.create_queue(%s, keep_done => '7 days', keep_dead => '30 days',
   options => '{"retry_for": "1 day", "max_crashes": 6}')"""
 ENQUEUE = "select job_id from pgq_sql.enqueue(%s, %s, headers => %s)"
+PROCESS_IDS = """
+select array_agg(split_part(worker, ':', 2)::integer)
+from pgq_sql.done_jobs where job_id = any (%s)"""
 ENQUEUE_MANY = """
 select min(job_id), max(job_id)
 from pgq_sql.enqueue_many(
@@ -59,7 +63,7 @@ class Stage:
     def __init__(self, conn, dsn, worker_dsn, folder):
         self.conn, self.dsn, self.worker_dsn, self.folder = conn, dsn, worker_dsn, folder
         self.figures, self.violations, self.details = {}, {}, []
-        self._stopped_at = None
+        self.workers, self._stopped_at = [], None
         self.starts_file = folder / app.STARTS_FILE
         self.starts_file.touch()
         for queue in (AFFECTED, HEALTHY, FOLLOW_UPS):
@@ -145,40 +149,58 @@ class Stage:
             producer.result()
 
     @contextmanager
-    def working(self):
-        """Runs the worker and the healthy traffic. Yields as `traffic` does.
+    def working(self, packages=(ROOT / "python",)):
+        """Runs a worker for each import path, and the healthy traffic. Yields as `traffic` does.
 
-        The affected queue is paused until the worker has run a job, so that no delay includes the
+        The affected queue is paused until each worker has run a job, so that no delay includes a
         worker's start.
         """
         self.conn.execute("vacuum analyze")
         self.conn.execute("select pgq_sql.pause_queue(%s)", [AFFECTED])
-        command = guide_command(f"{app.__name__}:tasks")
-        with WorkerProcess(command, self.worker_dsn, "worker", self.folder) as worker:
-            first = self.enqueue("healthy", HEALTHY)
-            wait_until(lambda: first in self.starts(), START_TIMEOUT, message="the first job")
+        with ExitStack() as stack:
+            self.workers = [stack.enter_context(self._start_worker(one)) for one in packages]
+            self.await_job_of_each_worker()
             with self.traffic("healthy", HEALTHY) as enqueued:
                 self.conn.execute("select pgq_sql.resume_queue(%s)", [AFFECTED])
                 yield enqueued
             self.observe(
-                LAST_JOBS_SECONDS, until=lambda: self._count_done(enqueued) == len(enqueued)
+                LAST_JOBS_SECONDS, until=lambda: self.count_done(enqueued) == len(enqueued)
             )
             self._stopped_at = time.time()
-            has_failed = bool(shut_down([worker]))
-            self.require(not has_failed, "the worker failed")
-            if has_failed:
-                self.details.append(worker.describe())
+            failed = shut_down(self.workers)
+            self.require(not failed, "a worker failed")
+            self.details += [worker.describe() for worker in failed]
+
+    def _start_worker(self, package):
+        command = guide_command(f"{app.__name__}:tasks")
+        return WorkerProcess(
+            command, self.worker_dsn, "worker", self.folder, PYTHONPATH=str(package)
+        )
+
+    def await_job_of_each_worker(self):
+        """Enqueues bursts of healthy jobs, because the same worker may take every single one."""
+        waiting = {worker.pid for worker in self.workers}
+        deadline = time.monotonic() + START_TIMEOUT
+        while waiting:
+            assert time.monotonic() < deadline, "a worker runs no job"
+            burst = [self.enqueue("healthy", HEALTHY) for _ in range(BURST)]
+            wait_until(lambda ids=burst: self.count_done(ids) == BURST, START_TIMEOUT)
+            waiting -= set(self.value(PROCESS_IDS, burst))
+
+    def delays(self, enqueued):
+        """Returns the seconds from the enqueue to the start of each job of `traffic`."""
+        starts = self.starts()
+        # A job that never started has waited at least until the workers' shutdown.
+        return [
+            starts.get(job_id, [self._stopped_at])[0] - began for job_id, began in enqueued.items()
+        ]
 
     @contextmanager
     def incident(self):
         """Runs the worker beside the backlog, and then applies the checks of every incident."""
         with self.working() as enqueued:
             yield
-        starts = self.starts()
-        # A job that never started has waited at least until the worker's shutdown.
-        delays = [
-            starts.get(job_id, [self._stopped_at])[0] - began for job_id, began in enqueued.items()
-        ]
+        starts, delays = self.starts(), self.delays(enqueued)
         median, longest, rewritten = (
             statistics.median(delays),
             max(delays),
@@ -193,13 +215,13 @@ class Stage:
             REWRITTEN: rewritten,
         }
         self.require(
-            ran_once == self._count_done(enqueued) == len(enqueued),
+            ran_once == self.count_done(enqueued) == len(enqueued),
             "a healthy job did not run exactly once and succeed",
         )
         self.require(median < MAX_MEDIAN_DELAY, "the median delay reached its limit")
         self.require(longest < MAX_DELAY, "the longest delay reached its limit")
         self.require(rewritten <= MAX_REWRITTEN, "a call rewrote too many jobs")
 
-    def _count_done(self, ids):
+    def count_done(self, ids):
         query = "select count(*) from pgq_sql.done_jobs where job_id = any (%s)"
         return self.value(query, list(ids))

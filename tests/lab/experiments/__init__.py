@@ -43,6 +43,7 @@ NAMES = (
     "healthy",
     "incidents",
     "backlog",
+    "upgrade",
     "cron",
     "schedules",
     "servers",

@@ -37,6 +37,7 @@ For a trial, which is not recorded, use `--only expiry redrive` or `--scale 0.1`
 import subprocess
 import tempfile
 import traceback
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -72,13 +73,18 @@ def add_options(add):
 
 
 def run(options):
+    return run_incidents(INCIDENTS, options, install)
+
+
+def run_incidents(incidents, options, install_schema):
     figures, violations, details = {"bytes per payload": PAYLOAD_BYTES}, {}, []
     with private_server(options.pg) as private:
         for setting, value in SETTINGS.items():
             private.node.set(f"alter system set {setting} = {value}")
-        for name in options.only or INCIDENTS:
-            incident = INCIDENTS[name]
-            stage = run_incident(private.server, incident, round(incident.jobs * options.scale))
+        for name in options.only or incidents:
+            incident = incidents[name]
+            jobs = round(incident.jobs * options.scale)
+            stage = run_incident(private.server, install_schema, incident, jobs)
             own_figures = {f"{name}: {label}": value for label, value in stage.figures.items()}
             problems = [label for label, count in stage.violations.items() if count]
             problems += [f'"{label}" is 0' for label in unexamined(stage.figures, (PARKED,))]
@@ -90,14 +96,14 @@ def run(options):
         return Outcome(describe(private.server), figures, violations, details)
 
 
-def run_incident(server, incident, jobs):
+def run_incident(server, install_schema, incident, jobs):
     with (
         server.database(prefix="lab") as database,
         tempfile.TemporaryDirectory(prefix="pgq-lab-") as folder,
         psycopg.connect(server.dsn(database), autocommit=True) as conn,
     ):
         owner_dsn = server.dsn(database, server.owner)
-        install(owner_dsn)
+        install_schema(owner_dsn)
         stage = Stage(conn, server.dsn(database), owner_dsn, Path(folder))
         stage.figures["jobs"] = jobs
         try:
@@ -109,10 +115,13 @@ def run_incident(server, incident, jobs):
         return stage
 
 
-def derived_figures(figures: Figures) -> Figures:
-    def of_all_incidents(label):
-        return [value for key, value in figures.items() if key.partition(": ")[2] == label]
+def values_of(figures: Figures, label: str) -> list:
+    """Returns the figure with this label of each incident."""
+    return [value for key, value in figures.items() if key.partition(": ")[2] == label]
 
+
+def derived_figures(figures: Figures) -> Figures:
+    of_all_incidents = partial(values_of, figures)
     return {
         "incidents": len(of_all_incidents("jobs")),
         "smallest backlog": min(of_all_incidents("jobs")),
