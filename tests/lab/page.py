@@ -16,6 +16,7 @@ INTRODUCTION = """\
 
 These experiments test the numbered [promises](explanation/promises.md) under faults and random
 concurrent load. Each section summarizes the last recorded run. Its record lists every check.
+**Unless its section says otherwise, a run has found no violation.**
 """
 
 READING_NOTES = """\
@@ -88,7 +89,7 @@ def section(record: Record) -> str:
 
 
 def result(record: Record) -> str:
-    """Judges a record by the current rules, which may be stricter than those of its run."""
+    """Names a record's faults by the current rules, which may be stricter than those of its run."""
     experiment = EXPERIMENTS[record.experiment]
     problems = [f"{label}: {count}" for label, count in record.violations.items() if count]
     problems += [
@@ -99,4 +100,4 @@ def result(record: Record) -> str:
         problems += experiment.exceeded_limits(record.figures)
     if problems:
         return f"**This run does not pass:** {'; '.join(problems)}. The other checks passed."
-    return "The run found no violation."
+    return ""

@@ -46,7 +46,8 @@ def test_reference_is_fresh(conn):
 
 def test_each_function_has_its_release():
     text = "".join(page.read_text("utf-8") for page in ROOT.glob("docs/reference/sql/*.md"))
-    shown = dict(re.findall(r"(?ms)^### (\w+)$.*?^\* Since: (\d+)$", text))
+    entries = re.findall(r"(?ms)^### (\w+)$.*?^\* Capabilities: .*?\n(?:\* Since: (\d+))?", text)
+    shown = {name: release or "0001" for name, release in entries}
     assert shown == {name: one.release for name, one in FUNCTIONS.items()}, "run make reference"
 
 
