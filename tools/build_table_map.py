@@ -75,7 +75,7 @@ flowchart LR
 
 A heartbeat also writes to `attempt_start`. The other tables serve maintenance, monitoring and
 optional features. [Job states](job-states.md#side-rows) explains how the side rows of a job are
-kept and deleted, and [Locking](locking.md) lists the functions that write these tables.
+kept and deleted, and [Locking](locking.md) gives the order in which functions lock these tables.
 """
 
 

@@ -10,6 +10,14 @@
  *
  * Jobs are ordered by index. Each SQL statement is one step. row[j] is the committed version of job
  * j, and row[j + JOBS] is the version seen by the transaction that has locked it.
+ *
+ * Steps and their SQL functions:
+ *   `producer`: enqueue
+ *   `lease_next`: _scan_in_order, _next_in_groups, _claim_in_rounds
+ *   `park_backlog`: _park_group_backlog, _park_group_jobs
+ *   `retry_unparks`: _retry_unparks
+ *   `finisher`: ack, cancel, retry_many, _release_keys_and_slots
+ *   `unpark_next`: _unpark_group_jobs
  */
 #define JOBS 3
 #define CLAIMERS 2

@@ -1,6 +1,10 @@
 /*
  * The removal of a drained lane. Claims find jobs through table lane, so a committed job needs a
  * row there. Sets of rows are bit masks: bit 0 is the first row, and each producer can add one.
+ *
+ * Steps and their SQL functions:
+ *   `producer`: _register_producer, _add_lane
+ *   `remover`: _remove_drained_lanes
  */
 byte rows = 1;                         /* committed and not deleted */
 byte locked;                           /* locked by an open transaction */

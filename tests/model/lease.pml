@@ -5,6 +5,13 @@
  * until it commits. Reading the clock is a separate, earlier step, because the call may wait for
  * the lock. Rollbacks have no visible effect and are omitted. A lease may expire at any step, so
  * its length does not matter.
+ *
+ * Steps and their SQL functions:
+ *   `worker` claims: claim
+ *   `worker` reads the clock, then checks the lease under the row lock: heartbeat_many, ack,
+ *     ack_many, retry_many, release_many, dead_letter_many
+ *   `sweep`: _sweep_lane, _dead_letter_jobs
+ *   `cancel`: cancel
  */
 #define WORKERS 3
 #define MAX_ATTEMPTS 3

@@ -8,6 +8,13 @@
  * One row stands for the backlog. Each session runs one transaction. One of them may first take a
  * lock in another call, and then go on to make a change. pause_group takes neither lock, and the
  * group's row in group_setting is not modelled.
+ *
+ * Steps and their SQL functions:
+ *   `park`: _try_share_limits, _hold_group, _park_group_backlog
+ *   `change`: resume_group, set_group_limits, alter_queue, pause_queue, resume_queue
+ *   `lock_limits`: _lock_limits
+ *   `unpark`: _wake_postponed_jobs, _unpark_group_jobs
+ *   `recheck`: _retry_unparks, _recheck_groups
  */
 #define SESSIONS 3
 

@@ -5,6 +5,14 @@
  *
  * The clock counts time buckets, and jobs sort by (run_at, id). Each SQL statement is one step.
  * Only the furthest watermark is modelled, because an older one merely makes scans longer.
+ *
+ * Steps and their SQL functions:
+ *   `producer`: _register_producer, enqueue, _register_job_lanes
+ *   `settle`: _producer_horizon
+ *   `maintainer` runs `test_buckets` and `take_snapshot`, then advances the head:
+ *     _advance_heads
+ *   `maintainer` advances the tail: _sweep_lane
+ *   `can_be_locked`: claim, ack
  */
 #define JOBS 2                         /* one producer per job */
 #define LAST 2                         /* the bucket in which the clock stops */

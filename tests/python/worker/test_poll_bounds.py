@@ -1,4 +1,4 @@
-"""The bounds on waits and statements in docs/internals/worker.md, on a simulated clock."""
+"""The bounds on a worker's waits and statements, on a simulated clock. They are not promised."""
 
 import random
 
