@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from datetime import timedelta
 
 import pytest
 
@@ -32,6 +33,15 @@ def test_retrying_jobs_are_listed_grouped_and_promoted(client, conn, database):
     assert all(error in listed for error in errors)
     assert "HTTP Error #" in grouped
     assert [client.get_job(job_id).state for job_id in ids] == ["ready", "scheduled"]
+
+
+def test_the_retry_delay_is_fixed(conn, database):
+    pgq(database, "create", "webhooks", "--retry-for", "6h")
+
+    pgq(database, *shlex.split(code(f"{RETRIES}#Fixed retry delay", "sh"))[1:])
+
+    window = conn.execute("select shortest, longest from pgq_sql.retry_window('webhooks')")
+    assert window.fetchone() == (9 * timedelta(seconds=30),) * 2
 
 
 def test_dead_jobs_are_listed_grouped_and_redriven(client, database):

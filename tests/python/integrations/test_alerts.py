@@ -17,6 +17,7 @@ from support.postgres.servers import ROOT
 RULES = ROOT / "examples" / "prometheus" / "alerts.yml"
 CASES = Path(__file__).with_name("alerts_test.yml")
 GUIDE = "docs/howto/alerts.md"
+TABLE = "docs/reference/monitoring.md#Alerts"
 DIE = "select pgq_sql.dead_letter(job_id, token, 'no') from pgq_sql.claim('q', 'me', %s)"
 
 
@@ -40,8 +41,8 @@ def test_the_guides_configuration_loads_the_rules(tmp_path):
 
 def test_every_alert_is_explained():
     alerts = re.findall(r"alert: (\w+)", RULES.read_text())
-    assert re.findall(r"(?m)^\| `(Pgq\w+)`", text_of(GUIDE)) == alerts, (
-        f"list the alerts in {GUIDE}, in the order of {RULES.name}"
+    assert re.findall(r"(?m)^\| `(Pgq\w+)`", text_of(TABLE)) == alerts, (
+        f"list the alerts in {TABLE}, in the order of {RULES.name}"
     )
 
 
