@@ -2,7 +2,9 @@
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict
 
+from pgq_sql import Client
 from support.schema.cost import buffers
 
 JOBS = 40_000
@@ -51,6 +53,15 @@ def test_a_batch_is_the_same_as_that_of_one_statement(client, conn):
 
     assert [job.job_id for job in client.change_jobs("cancel", RARE)] == ids[1:]
     assert client.count_matching({"queue": "q", "state": "ready"}) == JOBS - len(ids)
+
+
+def test_a_role_needs_no_other_function_than_change_jobs(conn, role):
+    ids, dsn = load(conn, 2, [2]), role()
+    name = conninfo_to_dict(dsn)["user"]
+    conn.execute(f"grant usage on schema pgq_sql to {name}")
+    conn.execute(f"grant execute on function pgq_sql.change_jobs to {name}")
+    with Client(dsn) as client:
+        assert [job.job_id for job in client.change_jobs("cancel", RARE)] == ids
 
 
 @pytest.mark.alone
