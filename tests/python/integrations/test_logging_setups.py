@@ -67,13 +67,13 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
         assert [one for one in crumbs if one.startswith("charging")] == [f"charging {request}"]
 
 
-@pytest.fixture(scope="module", params=["INFO", "WARNING"])
+@pytest.fixture(scope="module", params=["INFO", "WARNING", "INFO factory"])
 def masked_logs(request, server, template, tmp_path_factory):
     """The lines of each destination, after `masking_app` has run in a child process."""
     folder = tmp_path_factory.mktemp("masks")
     with server.database(template) as name:
         finished = subprocess.run(
-            [sys.executable, "-m", "support.apps.masking_app", request.param],
+            [sys.executable, "-m", "support.apps.masking_app", *request.param.split()],
             cwd=folder,
             env=os.environ | {"PGQ_DSN": server.dsn(name), "PYTHONPATH": str(ROOT / "tests")},
             capture_output=True,
@@ -82,6 +82,7 @@ def masked_logs(request, server, template, tmp_path_factory):
         )
     assert finished.returncode == 0, finished.stderr
     (folder / "stderr").write_text(finished.stderr)
+    (folder / "arguments").write_text(request.param)
     return {path.name: path.read_text().splitlines() for path in folder.iterdir()}
 
 
@@ -112,7 +113,7 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
         ("masks a pattern on the logger", ["r1 key=***", "r1 plain"]),
         ("masks a pattern in the parent", ["None key=***", "None plain"]),
         ("keeps args on the logger", ["r1 key=***", "r1 plain"]),
-        ("then one line", ['r1 "key"\\***', "r1 ***\\n***"]),
+        ("then one line", ['r1 "key"\\n***', "r1 ***\\n***"]),
         ("then upper case", ['r1 "KEY"', "***"]),
         ("then shortened", ['r1 "key"', "**"]),
         ("masks args", ["r1 key=***", "r1 plain"]),
@@ -122,7 +123,7 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
         ("logger filter and prefix", ["r1 [r1] key=***", "r1 [r1] plain"]),
         ("child registers", ["r1 key=***"]),
         ("nested", ["r1 {'keys': ['***']}"]),
-        ("thread and filter", ["r1 *** *** -"]),
+        ("thread and filter", ["r1 *** *** home"]),
         ("upper thread and filter", ["R1 *** *** -"]),
         ("pin and filter", ["2001-01-01 r1 *** ***"]),
         ("secret in the context", ["r1 *** -"]),
@@ -130,7 +131,10 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
         ("parent drops repeats", ["None 1"]),
         ("rejects secrets", ["r1 plain"]),
         ("requires a context", ["r1 key=***", "r1 plain"]),
-        ("record factory", ["r1 key=***"]),
+        ("word of a secret", ["door r1 key=***"]),
+        ("late secret", ["r1 plain home", "r1 *** *** home"]),
+        ("late filter, rechecked", ["r1 plain home", "r1 *** *** home"]),
+        ("late rejection", ["r1 plain"]),
         ("escapes", ["r1 a &amp; b"]),
         ("both register", ["r1 *** ***"]),
         ("extra", ["r1 ***"]),
@@ -142,6 +146,21 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
 )
 def test_a_record_keeps_the_childs_context_and_is_changed_once(masked_logs, destination, lines):
     assert masked_logs[destination] == lines
+
+
+def test_a_record_factory_masks_before_the_filters_run(masked_logs):
+    has_factory = masked_logs["arguments"] == ["INFO factory"]
+    assert masked_logs["record factory"] == ["r1 key=***"] * has_factory
+    assert masked_logs["factory and tail"] == ["r1 y=***"] * has_factory
+
+
+def test_a_mask_that_the_child_did_not_expect_keeps_those_of_its_formatter(masked_logs):
+    """The parent formats such a line, without the thread's address. A factory makes a child ask."""
+    address = "home" if masked_logs["arguments"] == ["INFO factory"] else "-"
+    for name in "late filter", "late secret of a context filter":
+        assert masked_logs[name] == ["r1 plain home", f"r1 *** *** {address}"]
+    assert masked_logs["late filter, upper"][1] == "R1 *** *** -"
+    assert masked_logs["late filter, pin"][1].endswith("-01-01 r1 *** ***")
 
 
 def test_a_secret_is_masked_in_the_traceback(masked_logs):

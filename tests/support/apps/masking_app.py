@@ -1,13 +1,14 @@
 """A program whose log filters get a secret only in the parent of a child process.
 
-Each logger writes to a file with its name in the current directory. The program's argument is the
-level of the records.
+Each logger writes to a file with its name in the current directory. The program's first argument is
+the level of the records. The argument `factory` installs a record factory.
 """
 
 import html
 import itertools
 import json
 import logging
+import math
 import os
 import re
 import signal
@@ -17,10 +18,11 @@ from contextvars import ContextVar
 from pathlib import Path
 
 from pgq_sql import Client, Worker
+from pgq_sql.worker._process import _logs
 
 SECRET = "hunter" + "2"
 LEVEL = logging.getLevelName(sys.argv[1])
-secrets = set()
+secrets, late_secrets = set(), set()
 calls = itertools.count(1)
 request = ContextVar("request")
 local = threading.local()
@@ -99,6 +101,23 @@ def escape(record):
     return True
 
 
+def mask_if_there_are_secrets(record):
+    return not late_secrets or mask(record)
+
+
+def add_request_and_mask(record):
+    return add_request(record) and mask_if_there_are_secrets(record)
+
+
+def add_late_masks(record):
+    """Change the parent's filters while the child runs a job."""
+    late_secrets.add(SECRET)
+    for name in "late filter", "late filter, upper", "late filter, pin", "late filter, rechecked":
+        logging.getLogger(name).addFilter(mask)
+    logging.getLogger("late rejection").addFilter(has_no_secret)
+    return False
+
+
 def has_no_secret(record):
     return without_secrets(record.getMessage()) == record.getMessage()
 
@@ -116,6 +135,11 @@ class NoRepeats(logging.Filter):
     def filter(self, record):
         last, self.last = self.last, record.msg
         return last != record.msg
+
+
+class MaskingFormatter(logging.Formatter):
+    def format(self, record):
+        return without_secrets(super().format(record))
 
 
 class ThreadFormatter(logging.Formatter):
@@ -136,6 +160,13 @@ class UpperThreadFormatter(ThreadFormatter):
         return super().format(record).upper()
 
 
+class AccountFormatter(MaskingFormatter):
+    """Without a job, its line has a word that is also part of a secret."""
+
+    def format(self, record):
+        return f"{request.get('door')} {super().format(record)}"
+
+
 class PinFormatter(logging.Formatter):
     """Masks the PIN of the job's thread. Its digits are also part of the date."""
 
@@ -146,11 +177,6 @@ class PinFormatter(logging.Formatter):
 class UpperFormatter(logging.Formatter):
     def format(self, record):
         return super().format(record).upper()
-
-
-class MaskingFormatter(logging.Formatter):
-    def format(self, record):
-        return without_secrets(super().format(record))
 
 
 class JsonFormatter(logging.Formatter):
@@ -226,19 +252,42 @@ set_up("json", formatter=JsonFormatter)
 set_up("unusual secrets", formatter=MaskingFormatter)
 set_up("samples", lambda _: next(calls) % 2 == 0)
 set_up("signal", interrupt)
-
+set_up("word of a secret", formatter=AccountFormatter)
+set_up("factory and tail", rewrite(lambda text: text[-5:]))
+LATE = [
+    set_up("late secret", mask_if_there_are_secrets, formatter=ThreadFormatter),
+    set_up("late secret of a context filter", add_request_and_mask, formatter=ThreadFormatter),
+    set_up("late filter", formatter=ThreadFormatter),
+    set_up("late filter, upper", formatter=UpperThreadFormatter),
+    set_up("late filter, pin", formatter=PinFormatter),
+    set_up("late rejection"),
+]
+set_up("late filter, rechecked", formatter=ThreadFormatter)
 
 set_up("record factory")
 
 
 def make_record(*arguments, **keywords):
     record = logging.LogRecord(*arguments, **keywords)
-    if record.name == "record factory":
+    if record.name in ("record factory", "factory and tail"):
         mask(record)
     return record
 
 
-logging.setLogRecordFactory(make_record)
+if "factory" in sys.argv:
+    logging.setLogRecordFactory(make_record)
+
+
+def log_around_late_masks():
+    rechecked = logging.getLogger("late filter, rechecked")
+    _logs.RECHECK_INTERVAL = 0
+    rechecked.log(LEVEL, "plain")
+    _logs.RECHECK_INTERVAL = math.inf
+    for logger in LATE:
+        logger.log(LEVEL, "plain")
+    logging.getLogger("control").warning("now")
+    for logger in *LATE, rechecked:
+        logger.log(LEVEL, "%s %s", SECRET, local.pin if "pin" in logger.name else local.secret)
 
 
 def handle(job):
@@ -250,7 +299,10 @@ def handle(job):
         logger.log(LEVEL, '"key"\n%s', SECRET)
     logging.getLogger("then one line").log(LEVEL, "%s\n%s", SECRET, SECRET)
     logging.getLogger("formatter fails").log(LEVEL, "key=%s", SECRET)
-    logging.getLogger("record factory").log(LEVEL, "key=%s", SECRET)
+    if "factory" in sys.argv:
+        logging.getLogger("record factory").log(LEVEL, "key=%s", SECRET)
+        logging.getLogger("factory and tail").log(LEVEL, "key=%s", SECRET)
+    logging.getLogger("word of a secret").log(LEVEL, "key=%s", "open-door")
     logging.getLogger("escapes").log(LEVEL, "a & b")
     secrets.add("swordfish")
     logging.getLogger("both register").log(LEVEL, "%s swordfish", SECRET)
@@ -274,6 +326,7 @@ def handle(job):
     logging.getLogger("upper thread and filter").log(LEVEL, "%s sesame", SECRET)
     local.pin = "2001"
     logging.getLogger("pin and filter").log(LEVEL, "%s 2001", SECRET)
+    log_around_late_masks()
     local.address = f"home?key={SECRET}"
     logging.getLogger("secret in the context").log(LEVEL, "sesame")
     log = logging.getLogger("signal")
@@ -291,6 +344,7 @@ if __name__ == "__main__":
     logging.getLogger("masks a pattern in the parent").handlers[0].addFilter(mask_pattern)
     logging.getLogger("keeps args on the logger").addFilter(mask_and_keep_args)
     logging.getLogger("parent drops repeats").handlers[0].addFilter(NoRepeats())
+    logging.getLogger("control").addFilter(add_late_masks)
     turns = itertools.cycle([False, True])
     logging.getLogger("parent samples").handlers[0].addFilter(lambda _: next(turns))
     with Client() as client:

@@ -17,13 +17,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from copy import copy
-from functools import cache, partial
+from functools import cache
 from typing import Any, TypeAlias
 
 Values: TypeAlias = dict[str, Any]
 """The attributes of a record, as JSON values."""
-Mask: TypeAlias = tuple[Values, Values]
-"""A record before and after the changes that only the parent has made."""
 
 _SCALARS = frozenset({str, int, float, bool, type(None)})
 _MESSAGE = ("msg", "args", "message")
@@ -31,8 +29,6 @@ _TEXTS = ("msg", "exc_text", "stack_info")
 _ORIGIN = vars(logging.LogRecord("", 0, "", 0, "", (), None)).keys() - set(_TEXTS)
 _WORD = re.compile(r"[^\W_]+")
 _TRIALS = 10
-_SHORTEST_PART = 3
-"""Fewer characters match by chance, for example in the id of a request."""
 
 
 def values_of(record: logging.LogRecord) -> Values:
@@ -161,58 +157,57 @@ def _rejects_the_text(log_filter: object, values: Values) -> bool:
     return all((_apply(log_filter, one) is None) == rejected for one, rejected in trials)
 
 
-def carried(masks: Iterable[Mask], values: Values) -> Values:
-    """Apply the parent's earlier changes to a later version of the child's record."""
-    for old, new in masks:
-        later = _changed(old, values)
-        values = values | _parts(new, _changed(old, new) - later)
-        # A later filter of the child may have rewritten or copied the text with the secret.
-        values = _rewritten(values, later, partial(_masked_text, old, new))
-    return values
+def only_sets_fields(log_filter: Any) -> bool:
+    """Return whether the filter sets a field without reading the record, so that it masks nothing.
 
-
-def _masked_text(old: Values, new: Values, text: str) -> str:
-    """Hide the removed words, also if they are now escaped, cut off or in another case."""
-    if substituted := _substituted(text, old, new):
-        return substituted
-    removed = " ".join(_removed(old, new))
-    forms = set(_WORD.findall(f"{removed} {_escaped(removed)}".casefold()))
-    words = set(_WORD.findall(text))
-    return _starred(text, {it for it in words if any(_shows(it.casefold(), one) for one in forms)})
-
-
-def _shows(word: str, secret: str) -> bool:
-    if min(len(word), len(secret)) < _SHORTEST_PART:
-        return word == secret
-    return secret in word or secret.startswith(word)
-
-
-def masked_line(formatter: logging.Formatter, child: Values, values: Values, line: str) -> str:
-    """Return the line that the child has made of `child`, without what the parent hides.
-
-    `values` is the same record after the parent's filters.
+    A filter that does neither may be a mask that has no secrets yet.
     """
-    is_standard = type(formatter) is logging.Formatter
-    if (is_standard and values is child) or (own := _format(formatter, values)) == line:
+    uses: set[str] = set()
+    with suppress(Exception):  # the filter reads the record, or requires the context of a job
+        getattr(log_filter, "filter", log_filter)(_Unreadable(uses))
+        return uses == {"set"}
+    return False
+
+
+class _Unreadable:
+    """Stands for a record. It stops a filter at its first read, before that can count it."""
+
+    def __init__(self, uses: set[str]) -> None:
+        object.__setattr__(self, "uses", uses)
+
+    def __getattribute__(self, name: str) -> object:
+        object.__getattribute__(self, "uses").add("read")
+        raise AttributeError(name)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        object.__getattribute__(self, "uses").add("set")
+
+
+def masked_line(formatter: logging.Formatter, values: Values, line: str) -> str:
+    """Return the line that the child has made of `values`, or this formatter's if it hides more."""
+    if type(formatter) is logging.Formatter or (own := _format(formatter, values)) == line:
         return line
-    # Prefer the child's line, in which the formatter had the job's context.
-    result = _substituted(line, child, values)
-    if result is not None and (is_standard or not _formatter_hides(formatter, values, result)):
-        return result
-    # The parent's line must also lack the words that the child's formatter has hidden.
-    names = values.keys() - _ORIGIN - {"message"}
-    return _format(formatter, _rewritten(values, names, partial(_starred_like, line, own)))
+    if not _formatter_hides(formatter, values, line):
+        return line  # it differs because the child's formatter had the job's context
+    return _starred(own, {word for word in _WORD.findall(own) if word not in line}, values)
 
 
-def _starred_like(line: str, own: str, text: str) -> str:
-    """Hide the words that occur less often in the child's line than in the parent's own."""
-    line, own = line.lower(), own.lower()  # a formatter may change the case
-    words = set(_WORD.findall(text))
-    return _starred(text, {it for it in words if _count(it, line) < _count(it, own)})
+def reformatted(formatter: logging.Formatter, child: Values, masked: Values, line: str) -> str:
+    """Return a line for a record that the parent has masked after the child had formatted it."""
+    # structlog would repeat `message` as an extra field, which the child's line lacks.
+    own = _format(formatter, _without(child, {"message"}))
+    return _starred(_format(formatter, masked), _missing(own, line), child)
 
 
-def _count(word: str, lower_line: str) -> int:
-    return max(lower_line.count(word.lower()), lower_line.count(_escaped(word).lower()))
+def _starred(text: str, words: set[str], values: Values) -> str:
+    """Hide those of the words that come from the record. The child's formatter has masked them.
+
+    The text must already be formatted. A formatter would not recognize a secret that lacks a word.
+    """
+    fields = [value for name, value in values.items() if name not in _ORIGIN and value]
+    record = f"{json.dumps(fields)} {json.dumps(fields, ensure_ascii=False)}".lower()
+    hidden = {word for word in words if word.lower() in record}
+    return _WORD.sub(lambda found: "***" if found[0] in hidden else found[0], text)
 
 
 def _formatter_hides(formatter: logging.Formatter, values: Values, line: str) -> bool:
@@ -233,61 +228,14 @@ def _format(formatter: logging.Formatter, values: Values) -> str:
         return logging.Formatter().format(record_of(values))
 
 
-def _substituted(line: str, old: Values, new: Values) -> str | None:
-    """Replace each changed attribute in the line. Return None unless that is certain to mask it."""
-    rest = line
-    for name in _changed(old, new):
-        was, now = _text(old, name), _text(new, name)
-        if not (isinstance(was, str) and isinstance(now, str)):
-            return None
-        encode = _escaped if line.startswith("{") or was not in line else str
-        if line.count(encode(was)) != 1:
-            return None
-        line, rest = line.replace(encode(was), encode(now)), rest.replace(encode(was), " ")
-    words = {form for word in _removed(old, new) for form in (word, _escaped(word))}
-    return None if any(word in rest for word in words) else line
-
-
-def _removed(old: Values, new: Values) -> set[str]:
-    texts = ((_text(old, name), _text(new, name)) for name in _changed(old, new))
-    return {word for was, now in texts for word in _missing(_joined(was), _joined(now))}
-
-
 def _missing(text: str, line: str) -> set[str]:
     """Return the words that occur less often in the line, as they are or escaped for JSON."""
     counts = Counter(_WORD.findall(text)).items()
     return {word for word, n in counts if max(line.count(word), line.count(_escaped(word))) < n}
 
 
-def _starred(text: str, words: set[str]) -> str:
-    return _WORD.sub(lambda found: "***" if found[0] in words else found[0], text)
-
-
 def _escaped(text: str) -> str:
     return json.dumps(text)[1:-1]
-
-
-def _joined(value: Any) -> str:
-    if isinstance(value, dict | list):
-        return " ".join(map(_joined, value.values() if isinstance(value, dict) else value))
-    return "" if value is None else str(value)
-
-
-def _rewritten(values: Values, names: Iterable[str], change: Callable[[str], str]) -> Values:
-    """Apply `change` to each text in these attributes."""
-
-    def rewrite(value: Any) -> Any:
-        if isinstance(value, dict):
-            return {name: rewrite(one) for name, one in value.items()}
-        if isinstance(value, list):
-            return list(map(rewrite, value))
-        return value if value is None or (text := change(str(value))) == str(value) else text
-
-    for name in values.keys() & set(names):
-        if (new := rewrite(_text(values, name))) != _text(values, name):
-            message = {"args": (), "message": str(new)} if name == "msg" else {}
-            values = values | {name: new} | message
-    return values
 
 
 def changes(before: Values, after: Values) -> Values:
