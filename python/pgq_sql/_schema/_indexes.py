@@ -23,7 +23,7 @@ _BRIEF_WAIT, _BRIEF_TRIES, _BRIEF_PAUSE = "100ms", 20, 0.4
 
 
 class Postponed(_install.InstallError):
-    """Another session prevents the repair for now."""
+    """Another session or a time limit prevents the repair for now."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,8 +37,10 @@ class BrokenIndex:
 
     @property
     def is_optional(self) -> bool:
-        """Whether a successful migration with another tool can leave the index missing."""
-        return self.kind == "history"
+        """Whether a successful upgrade can leave the index missing or invalid."""
+        # A second build that times out leaves an invalid copy of the index.
+        is_copy = self.kind == "leftover" and self.name.startswith(f"{self.table}_irregular_")
+        return self.kind == "history" or is_copy
 
 
 def broken(conn: _Connection, schema: str) -> list[BrokenIndex]:
@@ -66,6 +68,14 @@ def repair(dsn: str | None, schema: str) -> Iterator[str]:
                     raise Postponed(
                         f'an open transaction prevents the repair of index "{index.name}"',
                         hint="Run pgq migrate again when it has ended.",
+                    ) from error
+                except psycopg.errors.QueryCanceled as error:
+                    # A limit that suits the upgrade can be too short to index a large history.
+                    if not index.is_optional:
+                        raise
+                    raise Postponed(
+                        f'the repair of index "{index.name}" timed out or was cancelled',
+                        hint="Run pgq migrate again, without a statement_timeout.",
                     ) from error
                 yield index.name
 

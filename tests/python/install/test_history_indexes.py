@@ -56,6 +56,36 @@ def test_the_check_of_a_deployment_only_warns(database, conn):
     assert pgq(database, "migrate", "--check").err == ""
 
 
+def test_the_check_only_warns_after_builds_that_timed_out(database, conn, session, monkeypatch):
+    monkeypatch.setenv("PGOPTIONS", "-c lock_timeout=50ms")
+    writer = session()
+    with writer.transaction():
+        writer.execute("select cancel(job_id) from enqueue('q')")
+        # The first run leaves an invalid index, and each later one an invalid copy of it.
+        for _ in range(3):
+            assert "indexes still need repair" in pgq(database, "migrate").out
+        assert 'index invalid: index "done_job_long_irregular_ccnew1"' in column(conn, FINDINGS)
+        assert "the history lacks indexes" in pgq(database, "migrate", "--check").err
+    monkeypatch.delenv("PGOPTIONS")
+    pgq(database, "migrate")
+    assert column(conn, FINDINGS) == []
+
+
+def test_a_cancelled_build_does_not_fail_the_deployment(database, conn, session):
+    """A statement_timeout raises the same error, but could also end the other statements."""
+    writer = session()
+    cancel = """select count(pg_cancel_backend(pid)) from pg_stat_activity
+        where %s = any (pg_blocking_pids(pid))"""
+    with writer.transaction(), ThreadPoolExecutor() as pool:
+        writer.execute("select cancel(job_id) from enqueue('q')")
+        pool.submit(wait_until, lambda: value(conn, cancel, writer.info.backend_pid), 60)
+        result = pgq(database, "migrate")
+    assert "indexes still need repair" in result.out
+    assert "timed out or was cancelled" in result.err
+    pgq(database, "migrate")
+    assert column(conn, FINDINGS) == []
+
+
 def test_doctor_does_not_wait_for_a_truncation(conn, session):
     sweeper = session()
     with sweeper.transaction():
