@@ -409,7 +409,7 @@ language sql
 immutable
 return 4;
 
-comment on function _cost_of_ending is 'Private: the rows that a claim charges to its budgets for each job that it ends.';
+comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write budget, and to that of its maintenance while it catches up.';
 
 create or replace function _crash_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -1414,7 +1414,7 @@ declare
   allowed constant record := _budget_left(task);
   -- Only the budget of a claim has `statement`.
   is_claim constant boolean := budget ? 'statement';
-  cost constant integer := case when is_claim then _cost_of_ending() else 1 end;
+  cost constant integer := case when budget ? 'catching_up' then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;
@@ -2773,6 +2773,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
+  catching_up_seconds constant integer := 5;
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -2829,6 +2830,11 @@ begin
 
   if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
+    -- A first sweep handles a small backlog whole, which a consumer that soon stops would otherwise
+    -- leave. Those that continue it follow each other, so they end fewer jobs to stay short.
+    if _sweep_pause_end(queue_id) > extract(epoch from clock) - catching_up_seconds then
+      perform _set_budget(_budget() || '{"catching_up": true}');
+    end if;
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then

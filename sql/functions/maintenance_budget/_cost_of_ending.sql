@@ -1,4 +1,5 @@
--- _cost_of_ending: the rows that a claim charges to its budgets for each job that it ends.
+-- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write budget,
+-- and to that of its maintenance while it catches up.
 --
 -- Locks:  none.
 -- Raises: nothing.

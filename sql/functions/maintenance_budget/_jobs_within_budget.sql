@@ -20,7 +20,7 @@ declare
   allowed constant record := _budget_left(task);
   -- Only the budget of a claim has `statement`.
   is_claim constant boolean := budget ? 'statement';
-  cost constant integer := case when is_claim then _cost_of_ending() else 1 end;
+  cost constant integer := case when budget ? 'catching_up' then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;

@@ -19,7 +19,7 @@ create function pg_temp.finish(queue text) returns void language sql as
 
 -- Many jobs expire at once, as after an outage.
 select create_queue('q');
-select count(*) from enqueue_many('q', array_fill('"old"'::jsonb, array[702]), expires_in => '1 min');
+select count(*) from enqueue_many('q', array_fill('"old"'::jsonb, array[1402]), expires_in => '1 min');
 select enqueue('q', '"new"');
 select count(*) from claim('q', 'w'), pg_temp.later('0.2 s');
 select count(*) from claim('q', 'w');
@@ -31,8 +31,8 @@ select pg_temp.later('0.2 s'), pg_temp.take('q');
 select is((select max(seq) from mark), :last::bigint, 'an idle claim writes no watermark');
 select resume_queue('q'), pg_temp.later('1 hour');
 select is(pg_temp.take('q'), 'new', 'a claim finds the job behind the expired ones');
-select is((select count(*) from jobs where payload = '"old"'), 450::bigint,
-  'the claim dead-letters 250 jobs');
+select is((select count(*) from jobs where payload = '"old"'), 400::bigint,
+  'the claim dead-letters 1000 jobs');
 select is(
   (select count(*)
    from job j
@@ -43,7 +43,7 @@ select pg_temp.later('0.1 s'), pg_temp.take('q');
 select pg_temp.later('0.1 s'), pg_temp.take('q');
 select is((select count(*) from jobs where payload = '"old"'), 0::bigint,
   'the next claims dead-letter the rest immediately');
-select is((select count(*) from dead_jobs where reason = 'expired'), 700::bigint,
+select is((select count(*) from dead_jobs where reason = 'expired'), 1400::bigint,
   'every expired job is in dead_jobs');
 
 -- sweep(0) must not advance past expired jobs.
