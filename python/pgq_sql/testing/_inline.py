@@ -166,11 +166,16 @@ class InlineWorker:
 
     def _claim_ready(self) -> HeldJob | None:
         """Claim one job from the first queue that has a ready job."""
-        for queue in self._queues():
-            try:
-                if job := self._claims.claim(queue):
-                    return job
-            except QueueNotFound:
-                if queue in self.consumers:
-                    raise  # otherwise it matched a pattern, and was then dropped
-        return None
+        while True:
+            repeated_claims = self._claims.repeated_claims
+            for queue in self._queues():
+                try:
+                    if job := self._claims.claim(queue):
+                        return job
+                except QueueNotFound:
+                    if queue in self.consumers:
+                        raise  # otherwise it matched a pattern, and was then dropped
+            # A queue that has caught up may have added dead letters or follow-up jobs to an
+            # earlier one.
+            if self._claims.repeated_claims == repeated_claims:
+                return None

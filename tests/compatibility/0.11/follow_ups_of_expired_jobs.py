@@ -19,7 +19,7 @@ def fill(client, name):
         )
     client.enqueue(name)
     time.sleep(0.01)
-    return {alerts: lambda job: None, name: lambda job: None}
+    return {alerts: repr, name: repr}
 
 
 with Client() as client:

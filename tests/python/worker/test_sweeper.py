@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
@@ -10,6 +11,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._core._access import DatabaseAccess
+from pgq_sql.worker._services import _sweeper
 from support.commands.cli import pgq
 from support.install.upgrade import migrate
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
@@ -142,6 +144,38 @@ def test_wait_of_a_short_lived_worker_is_limited(client, conn, monkeypatch):
     with conn.transaction():
         conn.execute("select pg_advisory_xact_lock(7)")
         assert Worker(client, {"q": repr}).run(until_idle=True).acked == 1
+
+
+@pytest.mark.parametrize(("brings_jobs", "left"), [(True, 0), (False, 1)])
+def test_wait_starts_again_while_the_sweep_brings_jobs(
+    client, conn, connect, database, monkeypatch, brings_jobs, left
+):
+    set_timings(monkeypatch, first_sweep=NEVER, long_call_timeout=NEVER)
+    monkeypatch.setattr(_sweeper, "ROWS_PER_SWEEP", 2)
+    add_old_dead_jobs(client, conn, 3)
+    # The first call leaves one dead job. The second waits for the lock.
+    replace_history_sweep(
+        conn, "perform pg_advisory_xact_lock(7) where not exists (select from pgq_sql.dead_job)"
+    )
+    holder = connect(database)
+    holder.execute("select pg_advisory_lock(7)")
+    request = _sweeper.Sweeper.request
+
+    def time_out_the_first_wait(sweeper, claimed):
+        is_first = not sweeper._requested
+        has_begun = request(sweeper, claimed)
+        if is_first:
+            wait_until(lambda: conn.execute(BLOCKED).fetchall(), WAIT_TIMEOUT)
+            if brings_jobs:
+                client.enqueue("q")
+            sweeper.awaited_until = time.monotonic()
+        elif has_begun:
+            holder.execute("select pg_advisory_unlock_all()")
+        return has_begun
+
+    monkeypatch.setattr(_sweeper.Sweeper, "request", time_out_the_first_wait)
+    Worker(client, {"q": repr}, sweep_interval=HOUR).run(until_idle=True)
+    assert dead_jobs(conn) == left
 
 
 def test_a_refused_connection_does_not_waste_the_turn(client, conn, monkeypatch):

@@ -20,8 +20,11 @@ from .._runtime._watchdog import Bell
 
 MAX_DELAY = 0.1
 """The fraction of the interval by which a worker asks late, so that workers ask one by one."""
-ROWS_PER_SWEEP = 500
-"""Below 1,000, this limits the whole call, so that its transaction stays short."""
+ROWS_PER_SWEEP = 999
+"""The largest value that limits the whole call, so that its transaction stays short.
+
+A smaller one would slow down catching up, because each call visits the queues again.
+"""
 
 
 class Sweeper:
@@ -34,24 +37,36 @@ class Sweeper:
         self._interval = interval
         self._on_swept = on_swept
         self._bell = Bell()
-        self._closed = self._requested = self._failure_logged = False
-        self.running = False
+        self._running = self._closed = self._requested = self._failure_logged = False
+        self._has_advanced = False
+        """Whether a call has completed and left work since the last wait began."""
+        self._claimed = 0
+        """The argument of the `request` that began the last wait."""
         self.awaited_until = math.inf
         """The monotonic time at which the wait for `request` ends. It is -inf once it is served."""
 
     def start(self) -> None:
         """Start taking turns, unless sweeps are turned off."""
         if self._interval is not None:
-            self.running = True
+            self._running = True
             run = partial(self._run, self._interval)
             new_thread(run, "pgq-sweeper", self._access.watchdog.fail).start()
 
-    def request(self) -> None:
-        """Sweep now if a sweep is due, and then call `on_swept`. Only the first request counts."""
-        if not self._requested:
-            self.awaited_until = time.monotonic() + self._timings.final_sweep_timeout
-            self._requested = True
-            self._bell.ring()
+    def request(self, claimed: int) -> bool:
+        """Sweep now if a sweep is due, and then call `on_swept`. Return whether a wait has begun.
+
+        `claimed` is the number of jobs that the worker has claimed so far. A later request counts
+        only if that number has grown and the sweep has advanced: the jobs may have come from the
+        sweep, which may then bring more.
+        """
+        brings_jobs = self._has_advanced and claimed > self._claimed
+        if not self._running or (self._requested and not brings_jobs):
+            return False
+        self._has_advanced, self._claimed = False, claimed
+        self.awaited_until = time.monotonic() + self._timings.final_sweep_timeout
+        self._requested = True
+        self._bell.ring()
+        return True
 
     def close(self) -> None:
         """Start no further sweep. Closing the watchdog disconnects one that is in progress."""
@@ -122,8 +137,10 @@ class Sweeper:
                 log.info("sweeping resumed")
             if finished:
                 return
-            # Catching up uses at most half of one server process.
-            self._bell.wait(time.monotonic() - started_at)
+            self._has_advanced = True
+            # Catching up uses at most half of one server process, unless the worker waits for it.
+            if not self._requested:
+                self._bell.wait(time.monotonic() - started_at)
 
 
 def _reserve(session: Session, interval: timedelta) -> float:
