@@ -199,11 +199,12 @@ class TestThreads:
 
     @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
     def test_repeated_runs(self, queue, runs):
-        seen = set()
+        # The threads of earlier tests may end meanwhile.
+        earlier, seen = set(threading.enumerate()), set()
         for _ in range(runs):
             in_threads(queue, lambda _: None)
             wait_until(lambda: not threads(), WAIT_TIMEOUT)
-            seen.add((len(files()), threading.active_count()))
+            seen.add((len(files()), len(set(threading.enumerate()) - earlier)))
         assert len(seen) == 1, seen
 
     @pytest.mark.parametrize("count", [3, pytest.param(20, marks=pytest.mark.slow)])
