@@ -300,14 +300,14 @@ class TestCoroutines:
             await asyncio.sleep(0)
 
         async def main():
-            seen = set()
+            earlier, seen = set(threading.enumerate()), set()
             async with AsyncClient(queue) as client:
                 await client.check()
                 for _ in range(runs):
                     await AsyncWorker(client, {"q": handle}).run(until_idle=True)
                     await until(lambda: not threads())
-                    loops = sum(t.name.startswith("asyncio_") for t in threading.enumerate())
-                    seen.add((len(files()), threading.active_count() - loops))
+                    new = set(threading.enumerate()) - earlier
+                    seen.add((len(files()), sum(not t.name.startswith("asyncio_") for t in new)))
                     assert asyncio.all_tasks() == {asyncio.current_task()}
             assert len(seen) == 1, seen
 
