@@ -170,7 +170,7 @@ def atoms(code: str) -> Iterator[Atom]:
 
 def locks(code: str) -> Iterator[Edit]:
     """Row lock removed."""
-    for found in re.finditer(rf"\s+{LOCK}(?: skip locked)?", code):
+    for found in re.finditer(rf"\s+{LOCK}(?: skip locked| nowait)?", code):
         yield *found.span(), ""
 
 

@@ -4,13 +4,13 @@ Run the file with -s to see the figures, and with -m slow for realistic sizes.
 """
 
 from contextlib import ExitStack, contextmanager
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, replace
 
 import psycopg
 import pytest
 
 from support.postgres.sql import scalar
-from support.schema.backlog_states import STATES, clock
+from support.schema.backlog_states import CLAIMS, STATES, clock
 from support.schema.cost import STOPPED_CLOCK, buffers
 from support.schema.injection import inject, redefine, wrap
 
@@ -19,6 +19,12 @@ pytestmark = pytest.mark.alone
 MAX_REWRITTEN_JOBS = 10_000
 FACTOR, MARGIN = 1.25, 150
 """Indexes are deeper at the larger size, so a bounded call may cost somewhat more."""
+ENTRIES_PER_PAGE = 200
+"""A sweep passes the pages of `job_claim` whose jobs have the head's run time.
+
+PostgreSQL ends a scan with a row comparison only where the first column differs. Such a scan
+returns no entries, so that count still shows any other.
+"""
 
 # Each call is rolled back. Those that leave many dead rows for the later ones come last.
 CALLS = {
@@ -57,8 +63,9 @@ class Work:
     entries: int
     """The index entries that it has read. They show a scan sooner, because a page has hundreds."""
 
-    def exceeds(self, smaller):
-        pairs = zip(astuple(self), astuple(smaller), strict=True)
+    def exceeds(self, smaller, further_jobs):
+        own = replace(self, buffers=self.buffers - further_jobs // ENTRIES_PER_PAGE)
+        pairs = zip(astuple(own), astuple(smaller), strict=True)
         return any(large > FACTOR * small + MARGIN for large, small in pairs)
 
 
@@ -130,6 +137,9 @@ def test_work_does_not_grow_with_the_backlog(name, sizes, changes, server, templ
         small, large = (each[call] for each in measured)
         row = f"{name} | {call} | {astuple(small)} | {astuple(large)}"
         print(row)
-        if call not in state.grows and (large.exceeds(small) or large.jobs > MAX_REWRITTEN_JOBS):
+        must_be_bounded = call not in state.grows
+        if must_be_bounded and large.exceeds(small, sizes[1] - sizes[0]):
+            faults.append(row)
+        if (must_be_bounded or call in CLAIMS) and large.jobs > MAX_REWRITTEN_JOBS:
             faults.append(row)
     assert not faults, "rows, jobs, buffers and index entries:\n" + "\n".join(faults)

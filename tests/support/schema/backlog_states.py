@@ -108,7 +108,7 @@ STATES = {
     "one group": State([in_groups(groups=1)]),
     "many full groups": State(
         [in_groups(groups="({size} / 2)"), START_ONE_OF_EACH, ADVANCE_HEADS],
-        grows=because(RUNNING, "report_worker", "sweep"),
+        grows=because(RUNNING, "report_worker", "sweep") | because(f"{RUNNING} to sweep", *CLAIMS),
     ),
     "many retrying groups, round robin": State(
         [in_groups(groups="{size}"), "select claim('q', 'w')", RETRY_ALL.format("1 day")],
@@ -146,7 +146,8 @@ STATES = {
             "select alter_queue('q', group_limit => 2)",
             # A claim counts up to 10,000 of these rows, so both sizes need more.
             "insert into passed_over select p.* from passed_over p, generate_series(1, 5)",
-        ]
+        ],
+        grows=because(RUNNING, "report_worker", "sweep"),
     ),
     "expired jobs": State([jobs(f"{EXPIRED}, {FOLLOW_UP}"), jobs(n=100)], first_job=PLAIN),
     "expired jobs behind a ready one": State(
@@ -154,7 +155,9 @@ STATES = {
         first_job=PLAIN,
         grows=because("it passes them until the head has moved, within 50 ms", *CLAIMS),
     ),
-    "expired jobs in groups": State([in_groups(EXPIRED), in_groups(n=100)]),
+    "expired jobs in groups": State(
+        [in_groups(EXPIRED), in_groups(n=100)], grows=because(OWN_EXPIRED, "claim_group")
+    ),
     "expired jobs in groups, parked": State(
         [in_groups(EXPIRED), PARK_ALL], grows=because(OWN_EXPIRED, "ack", "dead_letter", "sweep")
     ),
