@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(2);
+select plan(4);
 
 create function pg_temp.why(job_id bigint) returns text[] language sql as $$
   select array_agg(reason) from explain_job(job_id) where reason <> 'no live worker'
@@ -23,6 +23,17 @@ select set_config('test.ahead', '0', true);
 select count(*) from import_jobs((select lines from file));
 select is(pg_temp.why(max(job_id)), '{lease expired,backoff}', 'a later worker may have known it')
 from jobs;
+
+-- A worker can also release the job, which stores no error.
+select create_queue('released');
+select job_id as id from enqueue('released', headers => '{"task": "t"}') \gset
+select s.outcome
+from claim('released', 'w') c, settle_and_claim('{}', 'w', 0, array[c.job_id], array[c.token],
+  actions => '{release}', errors => '{unknown task}', delays => '{1 hour}') s;
+select ok('unknown task' = any (pg_temp.why(:id)), 'a release reports an unknown task');
+select set_config('test.ahead', '1 hour', true);
+select release(job_id, token, '1 hour') from claim('released', 'newer');
+select ok('unknown task' <> all (pg_temp.why(:id)), 'the next claim ends that report');
 
 select * from finish();
 rollback;

@@ -5,6 +5,9 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(8);
 
+-- The coverage test runs all files in one database, where rolled-back rows still occupy pages.
+truncate job, dead_job, done_job;
+
 -- The old jobs exceed the first step of the scan by id.
 select create_queue('q', keep_done => '7 days');
 select count(*) from enqueue_many('q', array_fill('"old"'::jsonb, '{900}'));

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(11);
+select plan(13);
 
 select create_queue('day', options => '{"retry_for": "1 day", "max_backlog": 5}');
 select results_eq(
@@ -26,6 +26,13 @@ select is((select mean from retry_window('exact')), '10 min', 'settings that agr
 select create_queue('plain', options => '{"retry_for": null}');
 select enqueue('plain', options => '{"retry_for": null}');
 select is((select max_attempts from jobs), 5, 'null is no value');
+
+select job_id as id from enqueue('plain', options => '{"retry_for": "1 day"}') \gset
+select is((select max_attempts from jobs where job_id = :id), 42,
+  'a job gets as many attempts as a queue with the same option');
+select retry(job_id, token) from claim('plain', 'w', 2);
+select ok(run_at - _now() between '0.8 s' and '1.2 s', 'its first retry is after about a second')
+from jobs where job_id = :id;
 
 select throws_ok($$ select publish('nobody', options => '{"retry_for": "soon"}') $$, '22023',
   'retry_for is not a valid interval: "soon"', 'the value is checked even if no job is inserted');

@@ -1,0 +1,34 @@
+-- change_jobs: ranges of ids, and the cursors with which the Python package divides a search.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir ../support/frozen_clock.sql
+select plan(6);
+
+-- The rollback then frees the pages of these jobs, which matters if files share a database.
+truncate job;
+
+create function pg_temp.suspend_rare(cursor text) returns text language sql as $$
+  select string_agg(concat_ws(' ', job_id, outcome, next_cursor), ', ')
+  from change_jobs('suspend', '{"payload_has": "rare"}', cursor)
+$$;
+
+-- The search pauses after the step that exceeds 10,000 reads, which ends at job 15,750.
+select create_queue('q');
+select enqueue_many('q', array_fill('"rare"'::jsonb, '{2}'));
+select count(*) from enqueue_many('q', array_fill('0'::jsonb, '{15750}'));
+select enqueue_many('q', array_fill('"rare"'::jsonb, '{2}'));
+
+select is(pg_temp.suspend_rare('+'), '15750:15754+1,2', 'a paused call returns only a cursor');
+select is(count_matching('{"ids": [1, 2], "state": "ready"}'), 2::bigint, 'and changes no job');
+
+select is(pg_temp.suspend_rare('15751:15752'), null, 'the only job of a range does not match');
+select is(pg_temp.suspend_rare('15752:15753'), '15753 suspended', 'a range excludes later matches');
+
+select cancel(2);
+select is(pg_temp.suspend_rare('15750:15754+1,2'), '1 suspended, 15754 suspended',
+  'the continuation changes the earlier and later jobs that still match');
+select is(count_matching('{"ids": [1, 15753, 15754], "state": "suspended"}'), 3::bigint,
+  'the jobs have the reported state');
+
+select * from finish();
+rollback;
