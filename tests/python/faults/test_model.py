@@ -40,13 +40,17 @@ def test_the_page_explains_each_fault():
     )
 
 
-def test_the_page_names_existing_steps_and_functions():
+@pytest.mark.parametrize("model", MODELS, ids=lambda model: model.stem)
+def test_the_comment_names_existing_steps_and_functions(model):
     """Each documented step exists in its model, and each function exists in the schema."""
-    rows = re.findall(r"^\| (\w+) \| (.*) \| ((?:`\w+`(?:, )?)+) \|$", PAGE, re.MULTILINE)
+    _, _, rest = model.read_text().partition("Steps and their SQL functions:")
+    comment, _, code = rest.partition("*/")
+    steps = set(re.findall(r"`(\w+)`", comment))
+    lists = re.findall(r":([^`]+)", comment)
+    named = set(re.findall(r"\w+", " ".join(lists)))
     functions = {path.stem for path in (ROOT / "sql/functions").rglob("*.sql")}
 
-    assert {model for model, _, _ in rows} == {model.stem for model in MODELS}
-    for model, steps, stands_for in rows:
-        text = (ROOT / f"tests/model/{model}.pml").read_text()
-        assert all(re.search(rf"\b{name}\b", text) for name in re.findall(r"`(\w+)`", steps)), steps
-        assert set(re.findall(r"`(\w+)`", stands_for)) <= functions
+    assert steps
+    assert steps <= set(re.findall(r"\w+", code))
+    assert named
+    assert named <= functions
