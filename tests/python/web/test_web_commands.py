@@ -1,7 +1,9 @@
 """`pgq web` and `pgq demo --web`."""
 
+import os
 import signal
 import socket
+import subprocess
 import sys
 from functools import partial
 
@@ -61,6 +63,30 @@ def test_starts_with_a_password_during_an_outage():
     with running(*PGQ, "web", "--port=0", PGQ_DSN=UNREACHABLE, PGQ_WEB_PASSWORD="secret") as url:
         assert get(url).status_code == 401
         assert get(url, auth=("", "secret"), headers={"host": "other.test"}).status_code == 503
+
+
+SIGNAL_IN_A_FINALIZER = """
+import signal, sys, uvicorn, weakref
+from pgq_sql import cli
+
+run = uvicorn.Server.run
+
+def run_after_the_signal(*arguments):
+    weakref.finalize(set(), signal.raise_signal, int(sys.argv[1]))
+    run(*arguments)
+
+uvicorn.Server.run = run_after_the_signal
+cli.app(["web", "--port=0"])
+"""
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+def test_stops_after_a_signal_during_its_start(number):
+    command = [sys.executable, "-c", SIGNAL_IN_A_FINALIZER, str(number.value)]
+    env = os.environ | {"PGQ_DSN": UNREACHABLE}
+    result = subprocess.run(command, env=env, capture_output=True, text=True, timeout=60)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert result.stdout.startswith("The dashboard is at")
 
 
 @pytest.mark.slow

@@ -4,7 +4,6 @@ import os
 import signal
 import socket
 import sys
-from contextlib import suppress
 from importlib import import_module
 from typing import Annotated, Any
 
@@ -60,12 +59,21 @@ def serve(listener: socket.socket, target: Target, as_json: bool, **options: Any
     config = uvicorn.Config(app, log_level="warning", ws="none", timeout_graceful_shutdown=10)
     host, port = listener.getsockname()[:2]
     url = f"http://[{host}]:{port}/" if ":" in host else f"http://{host}:{port}/"
-    # uvicorn raises the signal again after it stops, which must not skip the caller's cleanup.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with suppress(KeyboardInterrupt):
+    server = uvicorn.Server(config)
+
+    # This handler runs before uvicorn has set its own, and when uvicorn repeats the signal at its
+    # end. It raises no exception, because Python ignores one in a finalizer, as after an import.
+    def stop(*_: object) -> None:
+        server.should_exit = True
+
+    previous = {number: signal.signal(number, stop) for number in (signal.SIGINT, signal.SIGTERM)}
+    try:
         if as_json:
             print_json({"url": url})
         else:
             print(f"The dashboard is at {url} (Ctrl-C stops it)")
         sys.stdout.flush()
-        uvicorn.Server(config).run([listener])
+        server.run([listener])
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
