@@ -1,7 +1,7 @@
--- Installs release 0011 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0012 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0011 or a later release.
+-- setting. It does nothing if the schema is already at 0012 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011,0012}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -232,9 +232,10 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_advice_observations()", "_advice_state()", "_align_window(bigint,interval,interval)",
-"_all_lanes()", "_apply_grants()", "_apply_import()", "_apply_item(job_request,jsonb)",
-"_apply_job_options(queue,jsonb)", "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
+"_advice_lock_key(text,bigint)", "_advice_observations()", "_advice_session_state()",
+"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
+"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
 "_apply_schedule_edit(schedule,schedule)", "_apply_storage(boolean)", "_argument_forms(text)",
@@ -303,14 +304,16 @@ set local pgq_install.added_functions = '{
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
 "_commit_check_interval()", "_complete_request(queue,job_request)",
 "_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
-"_copy_errors(bigint,bigint)", "_count_deaths(text,bigint,timestamp with time zone)",
-"_count_declined_lock()", "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
+"_copy_errors(bigint,bigint)", "_cost_of_ending()",
+"_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
+"_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
 "_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
 "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
 "_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
 "_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
+"_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
@@ -322,7 +325,8 @@ set local pgq_install.added_functions = '{
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
 "_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
 "_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
-"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_transactions()",
+"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)",
+"_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -331,7 +335,7 @@ set local pgq_install.added_functions = '{
 "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
 "_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
 "_expire_oldest_jobs(integer)",
-"_expired_at_export(timestamp with time zone,timestamp with time zone)",
+"_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
 "_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
 "_expiry_checked_at(bigint,timestamp with time zone)", "_expiry_days(regclass)", "_expiry_error()",
@@ -377,7 +381,7 @@ set local pgq_install.added_functions = '{
 "_has_started(bigint)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
-"_history_findings()", "_history_partitions()",
+"_history_findings()", "_history_indexes()", "_history_partitions()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
 "_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
 "_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
@@ -385,7 +389,8 @@ set local pgq_install.added_functions = '{
 "_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
 "_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
 "_index_findings()", "_index_history(regclass)", "_index_repair(text,text,text,text)",
-"_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
+"_index_unused_history()", "_inherit_delay(job,interval,timestamp with time zone)",
+"_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
 "_insert_restored_job(done_job)",
@@ -415,7 +420,7 @@ set local pgq_install.added_functions = '{
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
-"_job_timeout(job,bigint,interval)", "_job_updates()", "_jobs_checked_past_head()",
+"_job_timeout(job,bigint,interval)", "_job_updates()", "_job_writes()", "_jobs_checked_past_head()",
 "_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
 "_json_digest(jsonb)", "_json_field(text,jsonb)",
 "_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
@@ -434,7 +439,8 @@ set local pgq_install.added_functions = '{
 "_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
 "_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
 "_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
-"_live_state(job,timestamp with time zone)", "_lock_batch(bigint[],bigint[])",
+"_live_state(job,timestamp with time zone)",
+"_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
 "_lock_group_batch(queue,text,timestamp with time zone,integer)", "_lock_is_free(bigint)",
@@ -469,16 +475,16 @@ set local pgq_install.added_functions = '{
 "_notify_of_jobs(bigint,boolean,boolean)", "_notify_queue_change(queue,boolean)",
 "_notify_running(bigint[])", "_notify_waiters()", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
-"_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
-"_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
-"_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
+"_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)",
+"_open_write_budget()", "_option_keys()", "_order_candidates(bigint[],tid[],boolean)",
+"_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
 "_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_dependents(bigint[])",
 "_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
-"_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
-"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)",
+"_pending_link_flags()", "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
@@ -491,9 +497,10 @@ set local pgq_install.added_functions = '{
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
 "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
-"_queue_tail(bigint,timestamp with time zone)", "_read_dead_letter(bigint)", "_reader_findings()",
+"_queue_tail(bigint,timestamp with time zone)", "_rank_lock_key(timestamp with time zone,integer)",
+"_read_dead_letter(bigint)", "_reader_findings()",
 "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
-"_ready_jobs(bigint,integer,timestamp with time zone)",
+"_ready_jobs(bigint,integer,timestamp with time zone)", "_ready_jobs_go_first(bigint)",
 "_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
@@ -520,19 +527,19 @@ set local pgq_install.added_functions = '{
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
 "_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
-"_rejoin_absent_parent(bigint[],bigint)", "_release_keys(loose_end[],boolean)",
-"_release_keys_and_slots(loose_end[],boolean)", "_release_suspects(bigint[],text)",
-"_release_to_wait(bigint,bigint,timestamp with time zone)", "_released_failures(bigint)",
-"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
-"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
-"_replace_job(job,queue,job_request)", "_replacement_committed()",
-"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
-"_request_may_wait(job_request)", "_requeue_parents(job[])",
+"_rejoin_absent_parent(bigint[],bigint)", "_release_advice_lock()",
+"_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
+"_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
+"_released_failures(bigint)", "_remove_drained_lanes(bigint,integer)",
+"_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
+"_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
+"_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
+"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_parents(job[])",
 "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
 "_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
-"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
-"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reserve_writes(integer)",
+"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
 "_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
@@ -544,7 +551,9 @@ set local pgq_install.added_functions = '{
 "_run_maintenance_steps(bigint,boolean,boolean)",
 "_run_time(timestamp with time zone,interval,timestamp with time zone)",
 "_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
-"_sample_queues()", "_sampling_lock_key(bigint)", "_scan_dead_letters(bigint,integer)",
+"_sample_dead_by_error(text,bigint[],bigint[])", "_sample_pages(regclass)", "_sample_queues()",
+"_sample_retrying_by_error(bigint[])", "_sampling_lock_key(bigint)",
+"_scale_sample(bigint,bigint,bigint)", "_scan_dead_letters(bigint,integer)",
 "_scan_in_order(queue,integer,boolean,integer,boolean)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
 "_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
@@ -553,15 +562,16 @@ set local pgq_install.added_functions = '{
 "_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
 "_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
 "_schema_functions()", "_schema_relations()", "_search_history_index(jsonb,integer)",
-"_search_payload_index(text,jsonb,integer)", "_search_state_index(jsonb,integer)",
-"_seconds(double precision)", "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)",
-"_set_advice_state(jsonb)", "_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])",
-"_set_deferred_maintenance(boolean)", "_set_import_lines_read(bigint)",
-"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
-"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
-"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
-"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
-"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
+"_search_jobs(jsonb,bigint,integer,bigint,integer)", "_search_payload_index(text,jsonb,integer)",
+"_search_state_index(jsonb,integer)", "_seconds(double precision)",
+"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_advice_state(jsonb)",
+"_set_budget(jsonb)", "_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
+"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
+"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
+"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
+"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
+"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_set_write_limit(bigint)",
 "_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
@@ -590,18 +600,19 @@ set local pgq_install.added_functions = '{
 "_sweep_group_limits(integer)", "_sweep_history()", "_sweep_is_done(bigint,double precision)",
 "_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
 "_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
-"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
-"_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
-"_sweep_second(double precision)", "_sweep_side_rows(integer)", "_sweep_step_failures(integer)",
-"_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
-"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
-"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_locks_tried()", "_sweep_pause_end(bigint)", "_sweep_position()",
+"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
+"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
+"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
+"_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)", "_sweep_suspects(integer)",
+"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
+"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
 "_tracked_task(jsonb)", "_transfer_key(bigint,text,bigint)", "_tree_node()",
-"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)",
+"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)", "_try_advice_lock(bigint)",
 "_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)", "_try_lock_jobs(bigint[])",
 "_try_lock_queue_table()", "_try_lock_ready(tid[],integer,timestamp with time zone)",
 "_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
@@ -623,10 +634,10 @@ set local pgq_install.added_functions = '{
 "_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
 "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
-"_without_causes(text)", "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])",
-"_worker_findings()", "_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])",
-"ack(bigint,bigint,jsonb)", "ack_and_keep(bigint,bigint,interval,jsonb)",
-"ack_many(bigint[],bigint[],jsonb[])",
+"_without_causes(text)", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_writes_left()",
+"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
 "cancel(bigint,boolean)", "cancel_tree(bigint)",
@@ -689,8 +700,8 @@ set local pgq_install.added_functions = '{
 
 set local pgq_install.other_functions = '{
 "_absent(bigint)", "_add_done_day(timestamp with time zone)", "_adopt(bigint[],bigint)",
-"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_ailing_schedules()", "_announce(bigint)",
-"_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_advice_state()", "_ailing_schedules()",
+"_announce(bigint)", "_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_at_hand(tid[],integer,timestamp with time zone)",
 "_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)",
 "_bury(bigint[],text,text[])", "_bury_expired(integer,boolean)", "_bury_orphans(bigint,integer)",
@@ -900,7 +911,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0011';
+set local pgq_install.target = '0012';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -3933,7 +3944,7 @@ begin
     values (
       failed.id, latest, failed.id, least(clock, failed.lease_end),
       case when latest = 1 then clock + interval '1 minute' end, failed.attempt, failed.worker,
-      left(errors[width_bucket(failed.id, ids)], 8192));
+      left(errors[width_bucket(failed.id, (select ids))], 8192));
   end loop;
 end
 $$;
@@ -4015,8 +4026,6 @@ begin
       continue when pg_partition_root(part) is not null
         and (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
-      -- An upgrade builds no index. Here the partition is empty, and no ack waits for its lock.
-      perform _index_history(part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
@@ -4189,15 +4198,27 @@ declare
     end,
     ' '), '');
   masks bigint[];
+  has_zone boolean;
 begin
   if cardinality(fields) <> 5 then
+    -- Other schedulers accept a zone after the fields, or CRON_TZ= or TZ= before them.
+    begin
+      has_zone := fields[1] ~ '^(cron_)<question mark>tz='
+        or timestamptz 'epoch' at time zone _named_zone(fields[cardinality(fields)]) is not null;
+    exception when invalid_parameter_value then
+      has_zone := false;
+    end;
     raise exception 'cron expression is not valid'
       using errcode = '22023',
         detail = format('"%s" has %s fields', left(cron, 200), cardinality(fields)),
-        hint =
-          'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
-          '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
-          'every.';
+        hint = case
+          when has_zone then
+            'Remove the time zone from the expression, and pass it as the argument timezone.'
+          else
+            'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
+            '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
+            'every.'
+        end;
   end if;
   for i in 1..5 loop
     if i in (3, 5) and fields[i] = '<question mark>' then
@@ -4478,16 +4499,22 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  clock constant timestamptz := _now();
 begin
   return exists (
-    select from job j
-    where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
-      and j.group_key = holder.group_key
-      and j.turn = _turn_holds_slot()
-      and j.run_at > _now()
-      and (coalesce(j.resume_at, j.run_at), j.id)
-        < (coalesce(holder.resume_at, holder.run_at), holder.id)
-    offset 0
+    select
+    from (
+      select j.id, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
+        and j.group_key = holder.group_key
+        and j.turn = _turn_holds_slot()
+        and j.run_at > clock
+      order by j.run_at
+      limit _holder_lookahead()
+    ) h
+    where (h.due, h.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)
   ) or exists (
     select from dead_job d
     where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks
@@ -4639,7 +4666,17 @@ begin
       and j.run_at >= _queue_tail(target.id, clock);
   end if;
 
-  with first_parked as (
+  -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
+  with first_unparked as (
+    select coalesce(j.resume_at, j.run_at) as due, j.id
+    from job j
+    where _queue_of(j.lane_id) = target.id
+      and j.group_key = _free_slots.group_key
+      and j.turn = _turn_unparked()
+      and j.run_at <= clock
+    order by coalesce(j.resume_at, j.run_at), j.id
+    limit greatest(vacant, 0)
+  ), first_parked as (
     select coalesce(p.resume_at, p.run_at) as due, p.id
     from job p
     where _queue_of(p.lane_id) = target.id
@@ -4650,15 +4687,10 @@ begin
     limit 1
   )
   select count(*) into unparked
-  from job j
-  where _queue_of(j.lane_id) = target.id
-    and j.group_key = _free_slots.group_key
-    and j.turn = _turn_unparked()
-    and j.run_at <= clock
-    -- A job that follows a parked one takes no slot, because it cannot start first. That happens
-    -- when _hold_group parks a retried job after it has postponed a later one.
-    and ((coalesce(j.resume_at, j.run_at), j.id) > (select f.due, f.id from first_parked f))
-      is not true;
+  from first_unparked u
+  -- A job that follows a parked one takes no slot, because it cannot start first. That happens
+  -- when _hold_group parks a retried job after it has postponed a later one.
+  where ((u.due, u.id) > (select f.due, f.id from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;
@@ -4776,6 +4808,7 @@ declare
   tail constant timestamptz := _queue_tail(target.id, clock);
   keys text[];
   are_large boolean[];
+  min_per_group constant integer := 100;
   changing boolean;
   slots integer;
   held boolean;
@@ -4796,6 +4829,9 @@ begin
   if keys is null then
     return false;
   end if;
+  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
   -- test point: park backlog lock
   changing := not _try_share_limits(target.id);
   select * into target from queue q where q.id = target.id and q.current;
@@ -4807,6 +4843,8 @@ begin
     from unnest(keys, are_large) g (key, is_large)
     cross join lateral _group_limits(target, g.key, clock) l
   loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_left() = 0;
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
     if held then
@@ -4926,6 +4964,8 @@ begin
         and x.turn = _turn_unparked()
         and x.run_at <= clock
         and x.lease_until is null
+      order by coalesce(x.resume_at, x.run_at), x.id
+      limit n
       for update skip locked
     ) || array(
       select x.id
@@ -5063,16 +5103,18 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_unparked constant integer := 1000;
   clock constant timestamptz := _now();
   queue_ids bigint[];
   keys text[];
+  ended bigint[];
   slots bigint[];
   ids bigint[];
   stamp timestamptz;
 begin
   -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
   -- one per free slot if that is more, since the limit may have been raised.
-  select array_agg(g.queue_id), array_agg(g.group_key),
+  select array_agg(g.queue_id), array_agg(g.group_key), array_agg(g.ended),
     array_agg(case
       -- With one slot, the count of free slots cannot exceed the number of items.
       when q.group_limit = 1 and not exists (
@@ -5081,7 +5123,7 @@ begin
         offset 0)
       then g.ended
       else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, slots
+  into queue_ids, keys, ended, slots
   from (
     select e.queue_id, e.group_key, count(*) as ended
     from unnest(items) e
@@ -5090,10 +5132,11 @@ begin
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
 
-  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs.
+  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs. The groups
+  -- have equal shares of the limit, so that each of them can continue.
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
+    from unnest(queue_ids, keys, ended, slots) g (queue_id, group_key, ended, slots)
     cross join lateral (
       select j.id
       from job j
@@ -5103,20 +5146,27 @@ begin
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
-      limit g.slots
+      limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
       for no key update skip locked
     ) x
   );
 
-  -- 3. If a group got too few jobs although others remain parked, those may have been locked.
-  -- Record the group, so that _retry_unparks tries again.
+  -- 3. If a group got too few jobs although others remain parked, those were locked or beyond its
+  -- share. Record the group, so that _retry_unparks tries again.
   if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
-    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
-    where g.slots > (
-        select count(*) from job j
-        where j.id = any (ids) and j.group_key = g.group_key and _queue_of(j.lane_id) = g.queue_id)
+    from (
+      select u.queue_id, u.group_key, sum(u.slots) as unused_slots
+      from (
+        select * from unnest(queue_ids, keys, slots)
+        union all
+        select _queue_of(j.lane_id), j.group_key, -1 from job j where j.id = any (ids)
+      ) u (queue_id, group_key, slots)
+      group by u.queue_id, u.group_key
+      offset 0
+    ) g
+    where g.unused_slots > 0
       and exists (
         select from job j
         where _queue_of(j.lane_id) = g.queue_id
@@ -6314,13 +6364,13 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  affected bigint;
+  any_affected boolean;
 begin
   with recorded as (
     update link l
     set outcome = _record_link_outcome.outcome,
-      result = results[width_bucket(l.on_id, ids)],
-      error = left(errors[width_bucket(l.on_id, ids)], 8192)
+      result = results[width_bucket(l.on_id, (select ids))],
+      error = left(errors[width_bucket(l.on_id, (select ids))], 8192)
     where l.on_id = any (ids)
       and l.on_id > 0
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
@@ -6329,20 +6379,21 @@ begin
     returning l.job_id
   ), dependents as (
     select n.job_id from recorded n
-    union
+    union all
     select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
   )
-  select count(*) into affected
+  select true into any_affected
   from dependents w
   cross join lateral (
     select from job j
     where j.id = w.job_id
       -- A dependent that is parked on some other job is left alone.
-      and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
+      and (j.waits_for = ids[width_bucket(j.waits_for, (select ids))]
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
-  ) j;
-  if affected > 0 then
+  ) j
+  limit 1;
+  if any_affected then
     perform _unpark_dependents(ids);
   end if;
 
@@ -6831,7 +6882,7 @@ begin
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
-      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error,
+      coalesce(left(errors[width_bucket(j.id, (select ids))], 8192), j.last_error) as error,
       (
         select q.dead_letter_queue_id
         from queue q
@@ -9065,16 +9116,20 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    'The tick is retried every minute. ' || case when target.is_missing
+      then format('Create the queue. If it was dropped on purpose, delete the schedule too. To do '
+        'so, run: select %I.unschedule(%L);', current_schema(), s.name)
+      else 'Fix the cause, or stop the ticks with pause_schedule.' end
   from schedule s
-  where s.last_error is not null
-    or not exists (select from queue q where q.name = s.queue and q.current);
+  cross join lateral (
+    select not exists (select from queue q where q.name = s.queue and q.current)
+  ) target (is_missing)
+  where s.last_error is not null or target.is_missing;
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+    format('Start a worker with sweeps on. Or, under READ COMMITTED, claim from the queue or every '
       'minute run: select %I.sweep();', current_schema())
   from schedule s
   where s.due_at < clock - interval '2 minutes'
@@ -9083,7 +9138,8 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    format('Start a worker with --prune-schedules, or run: '
+    format('If another service declares it, give each service its own application name. If it '
+      'was removed on purpose, start a worker with --prune-schedules, or run: '
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   -- Equal times mean that no direct call of schedule has changed it since its declaration.
@@ -9095,9 +9151,12 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
-      'or call declare_schedules. If the application no longer declares the schedule, run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    'A worker of package 0.2 or earlier does this when it starts. ' || case o.state
+      -- Deleting a declared schedule would stop its ticks until the next declaration.
+      when 'declared' then 'To restore the declared schedule, restart a current worker or call '
+        'declare_schedules.'
+      else format('The application no longer declares the schedule. Unless someone else needs it, '
+        'run: select %I.unschedule(%L);', current_schema(), s.name) end
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
   -- A pruned schedule that returns during a rollout may come from an old worker. One that is
@@ -11010,99 +11069,9 @@ returns table (job_id bigint, job_state text)
 language plpgsql
 stable
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set jit = off
 as $$
-declare
-  sources text[] := _filter_sources(filter);
-  direction constant integer := _filter_direction(filter);
-  last_id bigint := coalesce(after, 0);
-  first_step constant integer := 250;
-  max_step constant integer := 1000000;
-  step integer := first_step;
-  whole_queue boolean := filter ->> 'queue' is not null;
-  wanted integer := n;
-  scan record;
-  source text;
-  parent constant bigint := (filter ->> 'parent_id')::bigint;
-  indexed bigint[] := coalesce(
-    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
-  -- Matches from an index count towards n once the scan by id has passed them.
-  ahead bigint[] := '{}'::bigint[];
 begin
-  if indexed is not null then
-    return query
-    select s.job_id, s.job_state
-    from _scan_jobs(filter, indexed) s
-    where s.matches and direction * s.job_id > direction * last_id;
-    return;
-  end if;
-  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
-    while n is null or wanted > 0 loop
-      indexed := _linked_children(parent, last_id, step, direction);
-      for job_id, job_state in
-        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
-      loop
-        wanted := wanted - 1;
-        return next;
-      end loop;
-      last_id := indexed[step];
-      exit when last_id is null;
-    end loop;
-    return;
-  end if;
-  if filter <question mark> 'dedup_key' and 'job' = any (sources) then
-    for job_id, job_state in
-      select s.job_id, s.job_state
-      from _scan_jobs(filter,
-        _key_holders(filter ->> 'dedup_key', _queue_ids(filter ->> 'queue')), sources => '{job}') s
-      where s.matches and direction * s.job_id > direction * last_id
-    loop
-      ahead := ahead || job_id;
-      return next;
-    end loop;
-    sources := array_remove(sources, 'job');
-  end if;
-  while n is null
-    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
-  loop
-    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
-      array_agg(s.job_id) filter (where s.matches and follows) as ids,
-      array_agg(s.job_state) filter (where s.matches and follows) as states
-    into scan
-    from _scan_jobs(
-      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
-    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
-    if whole_queue and not scan.complete then
-      whole_queue := false;
-      continue;
-    end if;
-    return query select * from unnest(scan.ids, scan.states);
-    wanted := wanted - coalesce(cardinality(scan.ids), 0);
-    exit when scan.complete or wanted <= 0;
-    last_id := scan.last_id;
-
-    foreach source in array sources loop
-      indexed := _search_payload_index(source, filter -> 'payload_has', step);
-      if indexed is null and source = 'job' and filter ->> 'state' is not null then
-        indexed := _search_state_index(filter, step);
-      elsif indexed is null and source = 'done_job' then
-        indexed := _search_history_index(filter, step);
-      end if;
-      continue when indexed is null or cardinality(indexed) = step;
-      for job_id, job_state in
-        select s.job_id, s.job_state
-        from _scan_jobs(filter, indexed, sources => array[source]) s
-        where s.matches and direction * s.job_id > direction * last_id
-      loop
-        ahead := ahead || job_id;
-        return next;
-      end loop;
-      sources := array_remove(sources, source);
-    end loop;
-    step := least(2 * step, max_step);
-    whole_queue := filter ->> 'queue' is not null;
-  end loop;
+  return query select * from _search_jobs(filter, after, n);
 end
 $$;
 
@@ -11126,6 +11095,7 @@ declare
   ids bigint[];
   any_done boolean;
   listed integer;
+  paused_at bigint;
 begin
   if n is null or n < 0 then
     raise exception 'n must not be null or negative'
@@ -11133,12 +11103,18 @@ begin
   end if;
   -- This repeats only if a job has changed state or expired since the scan read the clock.
   while wanted > 0 loop
+    with found as (
+      select * from _search_jobs(
+        filter, last_id, wanted, max_reads => (filter ->> '_max_reads')::integer)
+    ),
+    pause as (select min(f.job_id) as id from found f where f.job_state is null)
     select array_agg(m.job_id), direction * max(direction * m.job_id),
-      bool_or(m.job_state in ('done', 'cancelled'))
-    into ids, last_id, any_done
+      bool_or(m.job_state in ('done', 'cancelled')), (select p.id from pause p)
+    into ids, last_id, any_done, paused_at
     from (
-      select * from _matching_jobs(filter, last_id, wanted) x
-      order by direction * x.job_id
+      select f.* from found f, pause p
+      where f.job_state is not null and (p.id is null or direction * f.job_id <= direction * p.id)
+      order by direction * f.job_id
       limit wanted
     ) m;
     exit when ids is null;
@@ -11155,6 +11131,10 @@ begin
     exit when cardinality(ids) < wanted;
     wanted := wanted - listed;
   end loop;
+  if paused_at is not null then
+    return query
+    select * from jsonb_populate_record(null::all_jobs, jsonb_build_object('job_id', paused_at));
+  end if;
 end
 $$;
 
@@ -11236,6 +11216,11 @@ declare
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  -- An error with this pattern contains the longest text between the placeholders. Searching for
+  -- that text costs a small fraction of computing the error's pattern.
+  pattern_text constant text := case when only_pattern is not null then (
+    select t from regexp_split_to_table(only_pattern collate "C", '#|<1 address>|: <0 causes>') t
+    order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
@@ -11351,7 +11336,7 @@ begin
             case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
           offset 0
         ) p (pattern)
-        where e.error is not null) is true)
+        where strpos(e.error collate "C", pattern_text) > 0) is true)
   from scanned s
   -- The other fields of a dead letter, such as job_id and attempt, are not arguments.
   cross join lateral (
@@ -11610,14 +11595,10 @@ security definer
 set search_path from current
 as $$
 begin
-  if jsonb_typeof(filter) = 'object' and filter <question mark> 'order' then
-    perform _check_job_filter(filter - 'order');
-    if filter -> 'order' not in ('"ascending"', '"descending"') then
-      raise exception 'order must be ascending or descending'
-        using errcode = '22023', detail = format('order = %s', left(filter ->> 'order', 200));
-    end if;
-  else
-    perform _check_job_filter(filter);
+  perform _check_job_filter(_without_key(_without_key(filter, 'order'), '_max_reads'));
+  if filter -> 'order' not in ('"ascending"', '"descending"') then
+    raise exception 'order must be ascending or descending'
+      using errcode = '22023', detail = format('order = %s', left(filter ->> 'order', 200));
   end if;
   return query select * from _page_of_jobs(filter, after, n);
 end
@@ -11914,7 +11895,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0011';
+  return '0012';
 end
 $$;
 
@@ -12796,13 +12777,22 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  -- Testing an error against a pattern takes about 50 microseconds.
+  reads_per_call constant integer := 10000;
+  earlier_matches constant text := substring(cursor from '[+]([0-9]{1,18}(<question mark>:,[0-9]{1,18})*|)$');
+  may_pause constant boolean := earlier_matches is not null;
   selection jsonb;
   new_run_at timestamptz;
   max_id bigint;
   only_id jsonb := '{}'::jsonb;
-  ids bigint[];
+  ids bigint[] := '{}'::bigint[];
+  matches bigint[];
+  paused_at bigint;
 begin
   perform _check_caller('change_jobs');
+  if may_pause then
+    cursor := nullif(left(cursor, -1 - length(earlier_matches)), '');
+  end if;
   if action = 'reschedule' then
     new_run_at := _filter_run_time(filter);
     filter := filter - '{new_run_at,new_delay}'::text[];
@@ -12821,24 +12811,37 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
-  if max_id - split_part(cursor, ':', 1)::bigint <= 1 then
+  if max_id - split_part(cursor, ':', 1)::bigint <= 1 and coalesce(earlier_matches, '') = '' then
     -- If that job does not match, the search would continue beyond the range.
     only_id := jsonb_build_object('ids', array[max_id]);
   elsif not filter <question mark>| '{ids,dedup_key,external_id}' then
     perform _check_bulk_caller();
   end if;
+  if earlier_matches <> '' then
+    ids := _still_matching(selection, string_to_array(earlier_matches, ',')::bigint[]);
+  end if;
+  select array_agg(m.job_id) filter (where m.job_state is not null),
+    min(m.job_id) filter (where m.job_state is null)
+  into matches, paused_at
+  from _search_jobs(only_id || selection, split_part(cursor, ':', 1)::bigint, n - cardinality(ids),
+    max_id, max_reads => case when may_pause then greatest(n, reads_per_call) end) m;
   ids := array(
-    select m.job_id
-    from _matching_jobs(only_id || selection, split_part(cursor, ':', 1)::bigint, n) m
-    where m.job_id <= max_id
-    order by m.job_id
+    select distinct u.id
+    from unnest(ids || matches) u (id)
+    where u.id <= least(paused_at, max_id)
+    order by u.id
     limit n);
+  if paused_at is not null then
+    next_cursor := concat(paused_at, ':', max_id, '+', array_to_string(ids, ','));
+    return next;
+    return;
+  end if;
   return query
   select id, coalesce(c.result, 'skipped'),
     case when ids[n] < max_id then concat(ids[n], ':', max_id) end
   from unnest(ids) u (id)
   full join (
-    select * from _cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
+    select * from _lock_and_cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
     union all
     select * from _change_queued_batch(action, selection, ids, dry_run, new_run_at)
     where action in ('promote', 'reschedule', 'suspend', 'resume')
@@ -13381,14 +13384,14 @@ begin
   if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
     perform _require_read_committed('a migration that overlaps a change of privileges');
   end if;
-  -- A release creates its new tables as logged.
-  if _is_unlogged() then
+  -- A release creates its new tables as logged. But if job is logged too, someone has changed the
+  -- storage by hand. The jobs must then stay safe from a crash, and doctor reports mixed storage.
+  if _is_unlogged()
+    and (select c.relpersistence = 'u' from pg_class c where c.oid = 'job'::regclass)
+  then
     perform _apply_storage(true);
   end if;
-  -- Without a queue, no ack can wait for the indexes. Otherwise sweeps build them.
-  if not exists (select from queue) then
-    perform _index_history(p.part) from _history_partitions() p;
-  end if;
+  perform _index_unused_history();
   -- Only the comment of prelude.sql is extended. One that the owner has written stays.
   if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
     = split_part(_schema_comment(), E'\n', 1)
@@ -13616,9 +13619,10 @@ as $$
   union all
   select 'error', 'mixed storage', format('schema "%s"', current_schema()),
     'these relations have the wrong storage: ' || string_agg(c.relname, ', ' order by c.relname),
-    format('A crash would leave the tables inconsistent. As the owner of the schema, run: '
-      'select %I.set_storage(%L);', current_schema(),
-      case when _is_unlogged() then 'unlogged' else 'logged' end)
+    -- After a change by hand, _is_unlogged may not be what the owner wants. Logged loses no job.
+    format('A crash would leave the tables inconsistent. The repair blocks all calls while it '
+      'rewrites tables. Pass ''unlogged'' instead only if a crash may delete all jobs. As the '
+      'owner of the schema, run: select %I.set_storage(''logged'');', current_schema())
   from _storage_classes(_is_unlogged()) s
   cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
   where (c.relpersistence = 'u') <> s.unlogged
@@ -14714,6 +14718,8 @@ begin
       and h.lane_id = _expired_leases_past_head.lane_id
       and (h.run_at, h.id)
         >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
+      -- The index can test this, so the holders that wait for a retry are not fetched.
+      and h.run_at <= clock
       and h.lease_until <= clock
     limit 10::bigint * n);
 end
@@ -14873,7 +14879,7 @@ begin
   )
   (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', q.lease_until),
-    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+    format('Start a worker with sweeps on. Or, under READ COMMITTED, claim from the queue or every '
       'minute run: select %I.sweep();', current_schema())
   from late q
   where q.lease_until < clock - interval '1 minute'
@@ -14885,8 +14891,8 @@ begin
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
     case when q.paused
-      then format('To continue processing, run: select %I.resume_queue(%L);',
-        current_schema(), q.name)
+      then format('A pause can protect the jobs during an outage or a move between shards. If its '
+        'reason has ended, run: select %I.resume_queue(%L);', current_schema(), q.name)
       else (select * from _backlog_hint(q.id,
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
@@ -14963,13 +14969,18 @@ begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
     format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    format('Tables grow because vacuum cannot remove rows that the transaction can see. End it, '
-      'or run: select pg_terminate_backend(%s);', a.pid)
+    format('Tables grow because vacuum cannot remove rows that the transaction can see. Let a '
+      'backup, migration, index build or running job finish, because ending the session loses its '
+      'work. If the transaction is abandoned or stuck, run: select pg_terminate_backend(%s);',
+      a.pid)
   from pg_stat_activity a
   where a.xact_start < clock - interval '5 minutes'
     -- Transactions in other databases do not delay vacuum here. A walsender has no database.
     and (a.datname is null or a.datname = current_database())
     and (a.backend_xmin is not null or a.backend_xid is not null)
+    -- A vacuum does not delay other vacuums, and ending autovacuum makes tables grow.
+    and a.backend_type <> 'autovacuum worker'
+    and a.pid not in (select v.pid from pg_stat_progress_vacuum v)
     and a.pid <> pg_backend_pid();
 
   return query
@@ -15013,8 +15024,9 @@ begin
       else 'not active' end,
     case when s.active
       then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
-      else format('If the slot is no longer needed, run: select pg_drop_replication_slot(%L);',
-        s.slot_name) end
+      else format('Start the standby or subscriber that uses the slot. Without the slot, it may '
+        'have to be set up again. If it is no longer needed, run: '
+        'select pg_drop_replication_slot(%L);', s.slot_name) end
   from pg_replication_slots s
   where case when s.active then age(s.xmin) >= old_age
     else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
@@ -15061,11 +15073,13 @@ begin
   end if;
 
   -- The unpark of a locked job is deferred again. That task therefore continues only if it has too
-  -- many rows to count, or if their number has fallen.
+  -- many rows to count, if their number has fallen, or if a few rows had many jobs to unpark.
   if deferred > n then
     if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
       return true;
     end if;
+  elsif deferred between 1 and n - 1 and (_budget_left('unparks')).n = 0 then
+    return true;
   end if;
   return _budget_is_spent();
 end
@@ -15407,7 +15421,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
-  return query select * from _retry_window_findings();
+  return query select * from _death_findings();
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
@@ -15602,12 +15616,19 @@ declare
   clock constant timestamptz := _now();
   free bigint;
   early bigint;
+  dependent record;
+  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
   locked constant bigint[] := array(
-    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
   queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
 begin
   perform _park_dependents(locked);
-  perform _apply_on_dead(locked);
+  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
+  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
+    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
+    perform _apply_on_dead(array[dependent.id]);
+    exit when _writes_left() = 0;
+  end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,
     children = (select count(*) from link l where l.job_id = j.id and l.child)
@@ -15674,7 +15695,8 @@ begin
         order by coalesce(j.resume_at, j.run_at), j.id
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
-      where x.unevaluated);
+      where x.unevaluated
+      limit _writes_left());
     exit when candidates in ('{}', evaluated);
     perform _evaluate_deps(candidates);
     evaluated := candidates;
@@ -15705,8 +15727,11 @@ begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
   end if;
+  perform _reserve_writes(n);
   loop
-    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    -- The jobs are in the order of a claim, because the budget may cover only the first.
+    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
+      count(*) filter (where not r.unevaluated)
     into candidates, ready
     from (
       select distinct l.id
@@ -15716,7 +15741,7 @@ begin
     ) lane
     left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
-      select j.id,
+      select j.id, j.run_at,
         j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
       from job j
       where j.lane_id = lane.id
@@ -15731,7 +15756,7 @@ begin
     if candidates is not null then
       ready := ready + _evaluate_deps(candidates);
     end if;
-    exit when ready >= n;
+    exit when ready >= n or _writes_left() = 0;
     if candidates is not null and reach < max_reach then
       -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
       -- make the worker sleep.
@@ -15741,6 +15766,7 @@ begin
       -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
+      perform _reserve_writes(n);
       clock := _now();
     end if;
   end loop;
@@ -15992,6 +16018,10 @@ begin
         and r.run_at <= clock
         and r.lease_until is not null
     ) j;
+    -- The claim may lease nothing, and the next one must not scan the backlog again.
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    values (target.id, state.job_ids, state.tokens, '{}', '{}')
+    returning seq into state.seq;
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
@@ -16779,7 +16809,8 @@ as $$
     when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
     then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
       'purge_queue.'
-    when _is_paused(target.id, target.paused) then 'The queue is paused. Call resume_queue.'
+    when _is_paused(target.id, target.paused)
+    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
     when coalesce(target.max_running, target.rate_limit) is not null
       and exists (select from _explain_limits(target, _now()))
     then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
@@ -16883,6 +16914,10 @@ as $$
     offset 0
   ) x on true
   where x.indisvalid is not true
+  union all
+  select h.index_name, h.table_name, 'history', h.definition, h.is_valid is not null
+  from _history_indexes() h
+  where h.is_valid is not true
   union all
   select c.relname::text, i.indrelid::regclass::text, 'leftover', null, true
   from pg_class c
@@ -18241,8 +18276,9 @@ begin
         left(w.key, 200), date_trunc('second', w.waited),
         case when count(*) over () > 1
           then format('; jobs wait in %s or more such groups', count(*) over ()) end),
-      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
-        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
+      format('The view group_settings lists the paused groups. Cancel any jobs that must not run. '
+        'If the reason for the pause has ended, run: select %I.resume_group(%L, %L);',
+        current_schema(), target.name, w.key)
     from waiting w
     where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
     order by w.waited desc, w.key
@@ -18453,6 +18489,8 @@ begin
     return false;
   end if;
 
+  -- The holders of several limited slots are parked together, because one that remained would start
+  -- before the earlier ones.
   holders := array(
     select j.id from job j
     where _queue_of(j.lane_id) = target.id
@@ -18460,7 +18498,7 @@ begin
       and j.turn = _turn_holds_slot()
       and j.run_at between tail and clock
       and j.lease_until is null
-    limit 10000
+    limit case when limits.slots in (1, unlimited()) then n else 10000 end
     for update skip locked);
   if limits.slots = 1 then
     postponed := holders;
@@ -18685,24 +18723,32 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  -- 1. Missing and invalid indexes. Only a unique index affects correctness.
+  -- 1. Missing and invalid indexes. Only a unique index affects correctness. An upgrade can leave
+  -- all partitions of history without their index, so those share one finding.
   return query
   select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
     case when b.present then 'index invalid' else 'index missing' end,
-    format('index "%s"', b.index_name),
-    format(case b.kind
-        when 'plain' then 'calls that need it read more of table %s'
-        when 'leftover' then 'a REINDEX on table %s was interrupted'
-        else 'calls can fail or store duplicates in table %s'
-      end, b.table_name),
-    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+    n.subject, n.detail,
+    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: '
       -- Calls queue behind a statement that waits for a table lock, so it gets a timeout.
-      select string_agg(format(case when s.blocks
+      || string_agg(format(case when s.blocks
           then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
-        s.statement), ' ' order by s.ordinality)
-      from _index_repair(b.index_name, b.table_name, b.kind, b.definition) with ordinality s)
+        s.statement), ' ' order by b.index_name, s.ordinality)
   from _broken_indexes() b
-  order by b.index_name;
+  cross join lateral (
+    select case b.kind when 'history' then 'indexes of history'
+        else format('index "%s"', b.index_name) end,
+      format(case b.kind
+          when 'history' then 'searches for cancelled or recent jobs read more of the history'
+          when 'plain' then 'calls that need it read more of table %s'
+          when 'leftover' then 'a REINDEX on table %s was interrupted'
+          else 'calls can fail or store duplicates in table %s'
+        end, b.table_name)
+  ) n (subject, detail)
+  left join lateral _index_repair(b.index_name, b.table_name, b.kind, b.definition)
+    with ordinality s on true
+  group by 1, 2, n.subject, n.detail
+  order by n.subject;
 
   -- 2. Bloated indexes. The sizes come from statistics, so no index is read. A busy queue refills a
   -- small index between vacuums, so only one of at least 100 MB is a warning.
@@ -19242,6 +19288,9 @@ as $$
 declare
   budget constant jsonb := _budget();
   allowed constant record := _budget_left(task);
+  -- Only the budget of a claim has `statement`.
+  is_claim constant boolean := budget <question mark> 'statement';
+  cost constant integer := case when budget <question mark> 'catching_up' then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;
@@ -19276,14 +19325,14 @@ begin
         tree_bytes := tree_bytes + _job_bytes(member);
         exit when tree_bytes > budget['bytes']::bigint;
       end loop;
-      -- Only the budget of a claim has `statement`. A claim leaves a tree that alone exceeds its
-      -- budget to sweep, and then measures no further tree.
-      skips_trees := budget <question mark> 'statement' and (
+      -- A claim leaves a tree with more jobs or bytes than its whole budget to sweep, and then
+      -- measures no further tree.
+      skips_trees := is_claim and (
         cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
       continue when skips_trees;
     end if;
     taken := taken || root;
-    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_rows := spent_rows + cost * (1 + cardinality(descendants));
     spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
   end loop;
   perform _spend_budget(task, spent_rows, spent_bytes);
@@ -21357,7 +21406,11 @@ as $$
 declare
   allowed integer := least(n, (_budget_left('dependents')).n);
   batch record;
+  links bigint;
+  dependents bigint[];
+  any_waiting boolean;
   unparked bigint;
+  cost bigint;
   processed bigint := 0::bigint;
 begin
   for batch in
@@ -21369,22 +21422,27 @@ begin
     for update skip locked
   loop
     delete from passed_over p where p.ctid = batch.ctid;
-    unparked := _unpark_waiting_jobs(
-      array(
-        select w.job_id
-        from (
-          select l.job_id from link l
-          where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
-          order by l.on_id, l.job_id
-          limit case when batch.first_id is not null then _unpark_batch() end
-        ) w
-        where (select _queue_of(j.lane_id) from job j where j.id = w.job_id) = queue_id
-        order by w.job_id),
-      array[batch.job_id], allowed);
-    perform _spend_budget('dependents', unparked);
+    select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
+      bool_or(j.is_own and j.is_waiting)
+    into links, dependents, any_waiting
+    from (
+      select l.job_id from link l
+      where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
+      order by l.on_id, l.job_id
+      limit case when batch.first_id is not null then _unpark_batch() end
+    ) w
+    left join lateral (
+      select _queue_of(x.lane_id) = queue_id, x.waits_for = batch.job_id
+      from job x where x.id = w.job_id
+      offset 0
+    ) j (is_own, is_waiting) on true;
+    unparked := _unpark_waiting_jobs(dependents, array[batch.job_id], allowed);
+    -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
+    cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
+    perform _spend_budget('dependents', cost);
     processed := processed + 1;
-    allowed := allowed - unparked::integer;
-    exit when allowed = 0;
+    allowed := allowed - cost::integer;
+    exit when allowed <= 0;
   end loop;
   return processed;
 end
@@ -21412,6 +21470,7 @@ declare
     for no key update skip locked);
   stamp timestamptz;
   deferred_queues bigint[];
+  not_deferred bigint[] := waiting;
 begin
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
@@ -21425,18 +21484,26 @@ begin
     where j.id = any (ids);
   end if;
   if cardinality(ids) < cardinality(waiting) then
-    with deferred as (
+    with dependent as materialized (
+      -- A function such as width_bucket would copy the whole array for each row.
+      select w.id, (w.position - 1) / _unpark_batch() as batch, j.lane_id, j.waits_for,
+        (j.waits_for = any (ended)) is true as is_deferred
+      from unnest(waiting) with ordinality w (id, position)
+      cross join lateral (select x.lane_id, x.waits_for from job x where x.id = w.id offset 0) j
+    ), deferred as (
       insert into passed_over (queue_id, job_id, group_key)
       select _queue_of(j.lane_id), j.waits_for, min(j.id)::text
-      from job j
-      where j.id = any (waiting) and j.waits_for = any (ended)
-      group by 1, 2, (width_bucket(j.id, waiting) - 1) / _unpark_batch()
+      from dependent j
+      where j.is_deferred
+      group by 1, 2, j.batch
       returning queue_id
     )
-    select array_agg(distinct d.queue_id) into deferred_queues from deferred d;
+    select array(select distinct d.queue_id from deferred d),
+      array(select j.id from dependent j where not j.is_deferred)
+    into deferred_queues, not_deferred;
     perform _notify_if_idle(q.id) from unnest(deferred_queues) q (id) where cardinality(ids) = n;
   end if;
-  perform _notify_job_queues(waiting);
+  perform _notify_job_queues(not_deferred);
   return cardinality(ids)::bigint;
 end
 $$;
@@ -21590,7 +21657,7 @@ declare
   origin_ids bigint[];
   letter_queue_ids bigint[];
 begin
-  perform _check_job_filter(filter);
+  perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
 
   -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
@@ -21607,6 +21674,12 @@ begin
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+
+  if filter <question mark> '_sample' then
+    return query
+    select * from _sample_dead_by_error(target.name, origin_ids, letter_queue_ids);
+    return;
   end if;
 
   -- 2. Read up to `bound` of the latest jobs of each of these queues.
@@ -22894,6 +22967,7 @@ declare
   others text[];
   free loose_end[];
   key text;
+  share integer;
 begin
   limits_moved_jobs := false;
   backlog_hides_groups := false;
@@ -22934,7 +23008,15 @@ begin
       then _free_slots(target, g.key) > 0 end;
   end if;
   foreach key in array coalesce(held, '{}') loop
-    if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
+    if _writes_left() > 0 then
+      share := greatest(1000 / cardinality(held), 20);
+    else
+      -- A group that started no job is still in its lane, where the next claim finds it. The others
+      -- need a postponed job now.
+      continue when limits_moved_jobs and (key = any (started)) is not true;
+      share := 1;
+    end if;
+    if _hold_group(target, key, share) then
       limits_moved_jobs := true;
       backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
     elsif key = any (started) then
@@ -23378,14 +23460,15 @@ begin
       cross join lateral (
         select c.relname::text as name from pg_class c where c.oid = t.relid offset 0
       ) p
-      where t.isleaf and t.level > 0
+      -- The first condition keeps pg_partition_tree from locking any other table.
+      where partitioned and t.isleaf
     ) n (table_name, index_name)
     order by 1
   loop
     if leaf.valid is null then
       return query select format('create %sindex concurrently %I on %I.%I %s',
-        case when kind <> 'plain' then 'unique ' end, leaf.index_name, current_schema(),
-        leaf.table_name, definition), false;
+        case when kind in ('primary', 'unique') then 'unique ' end, leaf.index_name,
+        current_schema(), leaf.table_name, definition), false;
     elsif not leaf.valid then
       return query
       select format('reindex index concurrently %I.%I', current_schema(), leaf.index_name), false;
@@ -23832,7 +23915,8 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    case
+    -- An application whose privileges were granted by hand would stop working.
+    'If the role uses the queue, first give it capabilities with grant_access. ' || case
       -- A statement on all objects of the schema would include those of the application.
       when (select n.has_other_objects from installation n) then concat(
         case when h.for_defaults is null then 'As the owner of the schema, run: '
@@ -24308,7 +24392,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  lookahead constant integer := 5000;
+  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
+  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
   lookahead_if_held constant integer := 1000;
   stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
@@ -24959,7 +25044,12 @@ begin
     -- whose claims would otherwise repeat it without a pause.
     perform _record_failed_unpark(queue_id, this_second);
   end if;
-  return (_budget_left('dependents')).n < allowed;
+  if (_budget_left('dependents')).n = allowed then
+    return false;
+  end if;
+  -- Even if no job of this batch is due, one of the next batch may be.
+  perform _record_progress(queue_id);
+  return true;
 end
 $$;
 
@@ -25296,12 +25386,16 @@ declare
   ids bigint[];
   inexact_queue_ids bigint[];
 begin
-  perform _check_job_filter(filter);
+  perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
   if filter <question mark> 'queue' then
     queue_ids := _queue_ids(filter ->> 'queue');
   else
     queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  if filter <question mark> '_sample' then
+    return query select * from _sample_retrying_by_error(queue_ids);
+    return;
   end if;
 
   -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
@@ -26298,12 +26392,14 @@ declare
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
-  -- claim in a tight loop.
+  -- claim in a tight loop. Nor does it for a paused sweep, which the next claim would not continue.
   if _maintenance_is_unfinished(target.id) then
-    perform _clear_unfinished_maintenance(target.id);
-    outcome := 'again';
-    delay_ms := 1;
-    return;
+    if not _ready_jobs_go_first(target.id) then
+      perform _clear_unfinished_maintenance(target.id);
+      outcome := 'again';
+      delay_ms := 1;
+      return;
+    end if;
   end if;
 
   if target.paused then
@@ -26841,46 +26937,6 @@ begin
 end
 $$;
 
-create or replace function _retry_window_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  since constant timestamptz := _now() - interval '24 hours';
-  usual constant queue := _reset_queue_settings(null, '{}');
-begin
-  return query
-  select 'info', 'short retry window', format('queue "%s"', q.name),
-    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
-      d.jobs, d.example),
-    format('To outlast an outage, set retry_for on the task or the queue. For one day, run: '
-      'select %I.alter_queue(%L, options => ''{"retry_for": "1 day"}'');', current_schema(), q.name)
-  from queue q
-  cross join lateral (
-    select count(*) as jobs, max(j.id) as example
-    from (
-      select x.id, x.reason, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
-      from dead_job x
-      where x.queue_id = q.id and x.dead_at > since
-      order by x.dead_at desc
-      limit 100
-    ) j
-    where j.reason = 'max attempts exceeded' and j.attempt = usual.max_attempts
-      and num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
-  ) d
-  where q.current and d.jobs > 0
-    and (q.max_attempts, q.retry_factor, q.retry_delay)
-      = (usual.max_attempts, usual.retry_factor, usual.retry_delay)
-  order by q.name;
-end
-$$;
-
 create or replace function _running_jobs(
   queue_id bigint,
   n integer,
@@ -27237,35 +27293,18 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  -- 1. Choose a stride for each table that yields about 100 pages. Each page number is read in
-  -- every partition. The stride therefore uses the total size of the partitions, and the page
-  -- numbers end at the last page of the largest.
-  with tables as (
-    select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
-      sum(sum(s.pages)) over () as pages_of_all_tables
-    from unnest('{job,dead_job,done_job}'::text[]) t (name)
-    -- pg_partition_tree returns no row for a table that is not partitioned.
-    left join pg_partition_tree(t.name) p on true,
-      lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
-        / current_setting('block_size')::integer) s (pages)
+  -- 1. Choose the pages.
+  with pages as (
+    select t.name, p.*
+    from unnest('{job,dead_job,done_job}'::text[]) t (name), _sample_pages(t.name::regclass) p
     where t.name <> 'done_job' or estimate_jobs.history
-    group by t.name
   ),
-  -- 2. Read one page of each run. Each job on that page stands for `stride` jobs.
+  tables as (select distinct p.name, p.table_pages from pages p),
+  -- 2. Read them. Each job on a page stands for `stride` jobs.
   sampled as (
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
       sum(t.stride)::bigint as jobs, t.name = 'done_job' as is_history
-    from tables t,
-      -- Small tables need no estimate. The end of the series is then null, so it has no rows.
-      generate_series(
-        0, case when t.pages_of_all_tables > 1000 then t.largest_pages end, t.stride) run_start,
-      -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
-      lateral (select run_start + (hashint8(run_start) & _max_integer()) % t.stride) p (page),
-      -- The rows of a page are numbered from 1, so they lie strictly between these two values.
-      -- `offset 0` computes the values once for each page.
-      lateral (
-        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0
-      ) bounds (page_start, page_end),
+    from pages t,
       -- Only the branch for t.name runs. `offset 0` keeps the union out of the join, so that the
       -- branch is a TID range scan of one page.
       lateral (
@@ -27283,6 +27322,8 @@ begin
           and d.keep_until > clock
         offset 0
       ) x (queue_id, task, group_key, state, substate)
+    -- Small tables need no estimate.
+    where (select sum(s.table_pages) from tables s) > 1000
     group by 1, 2, 3, 4, 5, 7
   ),
   -- 3. Add the size of each queue. Its history has a separate size.
@@ -28365,9 +28406,9 @@ set search_path from current
 as $$
 declare
   max_locks constant integer := 500;
-  max_other_updates constant integer := 5000;
+  max_other_writes constant integer := 5000;
   several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
-  last_update bigint;
+  last_write bigint;
   bytes_left bigint;
   is_pattern boolean;
   together boolean;
@@ -28379,8 +28420,8 @@ declare
 begin
   -- One claim bounds its own work. Several need a common bound, however many queues there are.
   if several then
-    perform _set_locks_left(max_locks);
-    last_update := _job_updates() + max_other_updates;
+    perform _set_locks_left(max_locks), _open_write_budget();
+    last_write := _job_writes() + max_other_writes;
   end if;
   for i in 1..cardinality(queues) loop
     wanted := least(coalesce(n, 0), limits[i]);
@@ -28401,7 +28442,7 @@ begin
 
     foreach listed in array names loop
       exit when wanted = 0 or bytes_left < 0;
-      if several and (_locks_left() <= 0 or _job_updates() > last_update) then
+      if several and (_locks_left() <= 0 or _job_writes() > last_write) then
         -- The queue was not tried, so the consumer must claim again instead of sleeping.
         perform _record_progress(q.id) from queue q where q.name = listed collate "C" and q.current;
         continue;
@@ -28431,7 +28472,7 @@ begin
       end if;
       n := n - taken;
       wanted := wanted - taken;
-      last_update := last_update + taken;  -- The leases themselves do not count.
+      last_write := last_write + taken;  -- The leases themselves do not count.
       exit when together and taken > 0;  -- An element yields one batch.
     end loop;
   end loop;
@@ -28473,13 +28514,19 @@ declare
   parking_moved_jobs boolean;
   use_round_robin boolean := false;
   applied record;
+  is_last_round boolean;
 begin
   if target.paused then
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
+  perform _reserve_writes(n);
 
   for round in 1..max_rounds loop
+    -- Once the write budget is spent, one more round scans further instead of parking. The next
+    -- claim continues. Round robin needs no budget, because it passes a backlog.
+    is_last_round := round > 1 and _writes_left() = 0;
+
     -- 1. Select candidates and lock their groups.
     chosen := _choose_for_round(
       target, n, max_bytes, has_side_rows, together, round, use_round_robin);
@@ -28573,14 +28620,15 @@ begin
     too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
     exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
-    if round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
     then
       parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
     end if;
 
     -- 5. Repeat if another scan may find the missing jobs.
     exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
     -- Another round would receive all of max_bytes again.
     exit when taken > 0 and max_bytes is not null;
     n := n - taken;
@@ -28939,7 +28987,7 @@ begin
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
     concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
-    'If this number keeps rising, the job kills or blocks its workers. '
+    _expired_lease_hint() || 'If so, this number keeps rising. '
       || coalesce((
         select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
           trim_scale(o.value::numeric))
@@ -29258,8 +29306,8 @@ begin
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
         yesterday, coalesce(swept_at::text, 'never')),
-      format('Claims do not remove history. Start a worker with sweeps on, or every minute run: '
-        'select %I.sweep();', current_schema());
+      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+        'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
 end
 $$;
@@ -29580,12 +29628,6 @@ return coalesce(
   j.visibility_timeout,
   case when j.settings = current_version then current_timeout
     else _version_timeout(j.settings) end);
-
-create or replace function _job_updates()
-returns bigint
-language sql
-volatile
-return pg_stat_get_xact_tuples_updated('job'::regclass);
 
 create or replace function _jobs_checked_past_head()
 returns integer
@@ -30088,6 +30130,12 @@ begin
       using errcode = '22023',
         detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
         hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- Only groups and dependencies need the write budget. A call that claims from several queues has
+  -- _locks_left, and has opened one budget for all.
+  if must_read_lanes then
+    perform _open_write_budget() where _locks_left() is null;
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
@@ -30687,6 +30735,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
+  catching_up_seconds constant integer := 5;
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -30726,6 +30775,9 @@ begin
     failure := sqlerrm;
   end;
 
+  if _ready_jobs_go_first(queue_id) then
+    return 'unfinished';
+  end if;
   if not sweep_due then
     sweep_due := exists (
       select
@@ -30740,6 +30792,11 @@ begin
 
   if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
+    -- A first sweep handles a small backlog whole, which a consumer that soon stops would otherwise
+    -- leave. Those that continue it follow each other, so they end fewer jobs to stay short.
+    if _sweep_pause_end(queue_id) > extract(epoch from clock) - catching_up_seconds then
+      perform _set_budget(_budget() || '{"catching_up": true}');
+    end if;
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then
@@ -30759,6 +30816,9 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
+    if unfinished then
+      perform _pause_sweeps(queue_id, took => _now() - clock);
+    end if;
   end if;
 
   if failure is not null then
@@ -32151,37 +32211,63 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_advice_lock_key(text,bigint)',
     '_advice_observations()',
+    '_advice_session_state()',
     '_advice_state()',
     '_claim_must_maintain(bigint,boolean)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
+    '_cost_of_ending()',
+    '_death_findings()',
     '_early_objects()',
+    '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_expired_lease_hint()',
+    '_history_indexes()',
     '_history_partitions()',
     '_index_history(regclass)',
+    '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
+    '_job_writes()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
+    '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
+    '_open_write_budget()',
+    '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_rank_lock_key(timestamp with time zone,integer)',
+    '_ready_jobs_go_first(bigint)',
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_discarded_jobs(bigint[])',
+    '_release_advice_lock()',
+    '_reserve_writes(integer)',
+    '_sample_dead_by_error(text,bigint[],bigint[])',
+    '_sample_pages(regclass)',
+    '_sample_retrying_by_error(bigint[])',
     '_sampling_lock_key(bigint)',
+    '_scale_sample(bigint,bigint,bigint)',
     '_search_history_index(jsonb,integer)',
+    '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
+    '_set_write_limit(bigint)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
+    '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
+    '_try_advice_lock(bigint)',
     '_with_postponed_side_rows(bigint[])',
+    '_without_key(jsonb,text)',
+    '_writes_left()',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
@@ -34377,6 +34463,13 @@ exception when insufficient_privilege then
 end
 $$;
 
+create or replace function _advice_lock_key(purpose text, number bigint)
+returns bigint
+language sql
+stable
+return (hashint8extended(0, 'worker_report'::regclass::bigint) << 32)
+  | (hashtextextended(purpose, number) & 4294967295);
+
 create or replace function _polling_period_end(clock timestamptz)
 returns timestamptz
 language sql
@@ -34387,8 +34480,7 @@ create or replace function _polling_lock_key(clock timestamptz)
 returns bigint
 language sql
 stable
-return hashfloat8extended(
-  date_part('epoch', _polling_period_end(clock)), 'worker_report'::regclass::bigint);
+return _advice_lock_key('polling', date_part('epoch', _polling_period_end(clock))::bigint);
 
 create or replace function _set_advice_state(state jsonb)
 returns text
@@ -34434,9 +34526,14 @@ declare
   sample_pause constant numeric := 0.05;
   polling_pause constant numeric := 0.5;
   quiet_pause constant numeric := 1.0;
+  first_polling constant numeric := 2.0;
+  forget_polling_after constant numeric := 30.0;
   max_total_wait constant numeric := 1.0;
   idle_rate constant numeric := 10.0;
   waiters_after_polling constant integer := 4;
+  min_poll_ms constant integer := 10;
+  -- A consumer of any rank may be the only one of its queue.
+  max_poll_ms constant integer := 100;
 
   clock constant timestamptz := _now();
   asked_at constant numeric := extract(epoch from clock);
@@ -34448,28 +34545,34 @@ declare
   follows_silence boolean;
   has_just_polled boolean;
   should_poll boolean;
+  rank integer := 0;
   pause numeric;
 begin
-  select * into state from _advice_observations();
+  select * into state from _advice_session_state();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 
-  if state.sampling_key is not null then
-    perform pg_advisory_unlock(state.sampling_key);
-    state.sampling_key := null;
+  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
+    state.polled_since := asked_at;
   end if;
 
-  -- 1. End the polling that this session has begun.
+  -- 1. End the polling that this session has begun or followed.
   if state.held_key <> polling_key
+    or asked_at >= state.held_until
     or (asked_at >= state.counted_at + polling_pause
       and state.held_key is not null
       -- Commits that stalled have left a contended_rate of zero.
       and rate < greatest(state.contended_rate / 2, idle_rate))
   then
-    perform pg_advisory_unlock(state.held_key);
+    perform _release_advice_lock();
     state.held_key := null;
+    state.held_until := null;
     state.contended_rate := null;
   end if;
   should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
+  if not should_poll and state.rank_key is not null then
+    perform _release_advice_lock();
+    state.rank_key := null;
+  end if;
 
   -- 2. Look for contention.
   if not should_poll then
@@ -34483,10 +34586,9 @@ begin
     if state.waited is not null then
       waiters := _notify_waiters();
     elsif follows_silence then
-      -- The session's calls may be rolling back, which would keep the lock but forget its key.
+      -- A session that rarely asks needs no lock, which would cost another read of pg_locks.
       waiters := case when _lock_is_free(sampling_key) then _notify_waiters() else 0 end;
-    elsif pg_try_advisory_lock(sampling_key) then
-      state.sampling_key := sampling_key;
+    elsif _try_advice_lock(sampling_key) then
       waiters := _notify_waiters();
     else
       waiters := 0;
@@ -34501,16 +34603,34 @@ begin
     -- Just after polling, the load has probably continued, so one sample is enough.
     if state.waited >= max_total_wait or (has_just_polled and waiters >= waiters_after_polling) then
       should_poll := true;
-      if pg_try_advisory_lock(polling_key) then
+      if _try_advice_lock(polling_key) then
         state.held_key := polling_key;
         state.contended_rate := rate;
+        -- The cause may be a short stall of commits, whose end does not lower the rate.
+        state.held_until :=
+          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
       end if;
     end if;
   end if;
 
   -- 3. Answer.
   if should_poll then
-    poll_ms := 10;
+    -- A follower keeps its rank unless a lower one is free. Those at max_poll_ms need no lock.
+    if state.held_key is null then
+      loop
+        rank := rank + 1;
+        if min_poll_ms << rank >= max_poll_ms then
+          state.rank_key := null;
+          exit;
+        elsif state.rank_key = _rank_lock_key(clock, rank) then
+          exit;
+        elsif _try_advice_lock(_rank_lock_key(clock, rank)) then
+          state.rank_key := _rank_lock_key(clock, rank);
+          exit;
+        end if;
+      end loop;
+    end if;
+    poll_ms := least(min_poll_ms << rank, max_poll_ms);
     pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
     state.polled_until := asked_at + pause;
     state.sampled_since := state.polled_until;
@@ -34538,83 +34658,12 @@ begin
 end
 $$;
 
-create or replace function _advice_observations()
-returns table (
-  asked_at numeric,
-  sampled_since numeric,
-  sampling_key bigint,
-  polled_until numeric,
-  waited numeric,
-  counted_at numeric,
-  counted bigint,
-  held_key bigint,
-  contended_rate numeric
-)
-language sql
-stable
-as $$
-  select *
-  from jsonb_to_record(
-    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
-    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
-$$;
-
 create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
 returns boolean
 language sql
 volatile
 return _maintenance_is_due(queue_id, _now())
   and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
-
-create or replace function _history_partitions()
-returns table (part regclass, has_index boolean, index_definition text)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query
-  select p.relid,
-    exists (
-      select from pg_index i
-      where i.indexrelid = to_regclass(quote_ident(n.index_name))
-        and i.indrelid = p.relid and i.indisvalid
-      offset 0),
-    format(
-      '%I on %I.%I (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
-      n.index_name, current_schema(), n.table_name)
-  from pg_partition_tree('done_job') p
-  cross join lateral (
-    select c.relname::text, c.relname::text || '_irregular' from pg_class c
-    where c.oid = p.relid
-    offset 0
-  ) n (table_name, index_name)
-  where p.isleaf;
-end
-$$;
-
-create or replace function _index_history(part regclass)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set lock_timeout = '20 ms'
-as $$
-declare
-  definition text;
-begin
-  select p.index_definition into definition
-  from _history_partitions() p
-  where p.part = _index_history.part and not p.has_index;
-  if found then
-    execute 'create index ' || definition;
-  end if;
-exception when others then
-  -- An event trigger may forbid DDL, for example. Searches do not need the index.
-  raise debug 'cannot index %: %', part, sqlerrm;
-end
-$$;
 
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
@@ -34642,9 +34691,9 @@ declare
   ids bigint[] := '{}'::bigint[];
   more bigint[];
 begin
-  for partition in select * from _history_partitions() p where pg_relation_size(p.part) > 0 loop
+  for partition in select * from _history_indexes() p where pg_relation_size(p.part) > 0 loop
     execute format(
-      case when partition.has_index then with_index else without_index end, partition.part)
+      case when partition.is_valid then with_index else without_index end, partition.part)
     into more using queue_ids, since, n - cardinality(ids);
     ids := ids || more;
     exit when cardinality(ids) = n;
@@ -34806,7 +34855,7 @@ create or replace function _sampling_lock_key(interval_number bigint)
 returns bigint
 language sql
 stable
-return hashfloat8extended(-interval_number::double precision, 'worker_report'::regclass::bigint);
+return _advice_lock_key('sampling', interval_number);
 
 create or replace function _search_history_index(filter jsonb, n integer)
 returns bigint[]
@@ -34953,10 +35002,687 @@ begin
 end
 $$;
 
-create or replace function _advice_state()
+create or replace function _advice_session_state()
 returns table (
   asked_at numeric,
   sampled_since numeric,
+  polled_since numeric,
+  polled_until numeric,
+  waited numeric,
+  counted_at numeric,
+  counted bigint,
+  held_key bigint,
+  held_until numeric,
+  contended_rate numeric,
+  rank_key bigint
+)
+language sql
+stable
+set search_path from current
+as $$
+  select *
+  from jsonb_to_record(
+    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
+  ) s (asked_at numeric, sampled_since numeric, polled_since numeric, polled_until numeric,
+    waited numeric, counted_at numeric, counted bigint, held_key bigint, held_until numeric,
+    contended_rate numeric, rank_key bigint)
+$$;
+
+create or replace function _cost_of_ending()
+returns integer
+language sql
+immutable
+return 4;
+
+create or replace function _death_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _now() - interval '24 hours';
+  usual constant queue := _reset_queue_settings(null, '{}');
+begin
+  return query
+  with exhausted as materialized (
+    select q.id as queue_id, q.name, j.id, j.attempt, _ended_by_lease(j.error) as ended_by_lease,
+      num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
+        and (q.max_attempts, q.retry_factor, q.retry_delay)
+          = (usual.max_attempts, usual.retry_factor, usual.retry_delay) as has_default_retries
+    from queue q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
+      from dead_job x
+      where x.queue_id = q.id and x.dead_at > since
+      order by x.dead_at desc
+      limit 100
+    ) j
+    where q.current and j.reason = 'max attempts exceeded'
+  )
+  -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
+  -- severity is lower than in _crash_findings.
+  (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
+    format('%s or more jobs have died of an expired lease in 24 hours, such as job %s',
+      count(*), max(e.id)),
+    _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
+      || _listing_hint(jsonb_build_object(
+        'queue', e.name, 'state', 'dead', 'ids', array_agg(e.id order by e.id)))
+  from exhausted e
+  where e.ended_by_lease = 'expiry' and e.attempt >= _crashes_until_isolated()
+  group by e.name
+  order by e.name)
+  union all
+  (select 'info', 'short retry window', format('queue "%s"', e.name),
+    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
+      count(*), max(e.id)),
+    format('If an outage caused the errors, set retry_for on the task or the queue. A job that '
+      'always fails or exceeds max_run_time then also gets more attempts. For one day, run: '
+      'select %I.alter_queue(%L, options => %L);', current_schema(), e.name,
+      jsonb_build_object('retry_for', '1 day') || case
+        when exists (
+          select from queue_option o where o.queue_id = e.queue_id and o.name = 'max_crashes'
+          offset 0)
+        then '{}'
+        -- A job whose leases expire must not run more often than before.
+        else jsonb_build_object('max_crashes', usual.max_attempts)
+      end)
+  from exhausted e
+  where e.has_default_retries and e.attempt = usual.max_attempts
+    -- A job that outlasts its lease does so in every attempt, and retry_for would add more.
+    and e.ended_by_lease is null
+  group by e.queue_id, e.name
+  order by e.name);
+end
+$$;
+
+create or replace function _ended_by_lease(error text)
+returns text
+language sql
+immutable
+return case
+  when error = _expiry_error() or starts_with(error, 'max_crashes reached: ') then 'expiry'
+  when starts_with(error, 'max_run_time of ') then 'max_run_time'
+end;
+
+create or replace function _expired_lease_hint()
+returns text
+language sql
+immutable
+return 'If a run takes longer than its lease, call heartbeat in the worker, or raise '
+  'visibility_timeout and reconfigure the existing jobs. Otherwise the job may kill or block its '
+  'workers. ';
+
+create or replace function _history_indexes()
+returns table (part regclass, table_name text, index_name text, definition text, is_valid boolean)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select h.inhrelid::regclass, leaf.table_name, leaf.index_name,
+    '(queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+    (select i.indisvalid from pg_index i
+      where i.indexrelid = to_regclass(quote_ident(leaf.index_name)) and i.indrelid = h.inhrelid)
+  from pg_inherits h
+  cross join lateral (
+    select c.relname::text, c.relname::text || '_irregular' from pg_class c
+    where c.oid = h.inhrelid and c.relkind = 'r'
+    offset 0
+  ) leaf (table_name, index_name)
+  where h.inhparent in ('done_job'::regclass, 'done_job_expiring'::regclass);
+end
+$$;
+
+create or replace function _index_unused_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  missing record;
+begin
+  if exists (select from queue) then
+    return;
+  end if;
+  for missing in select * from _history_indexes() h where h.is_valid is null loop
+    execute format(
+      'create index %I on %s %s', missing.index_name, missing.part, missing.definition);
+  end loop;
+exception when lock_not_available then
+  -- A vacuum or a sweep must not fail the migration, because searches do not need the indexes.
+  null;
+end
+$$;
+
+create or replace function _job_writes()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass)
+  + _cost_of_ending() * pg_stat_get_xact_tuples_deleted('job'::regclass);
+
+create or replace function _lock_and_cancel_batch(
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean,
+  cascade boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members bigint[];
+  locked bigint[];
+  has_all boolean := false;
+begin
+  -- Only the first batch of a transaction does this, to limit the number of subtransactions.
+  if not dry_run and cardinality(ids) > 1 and _declined_locks() = 0 then
+    begin
+      members := _subtree_ids(ids);
+      while not has_all loop
+        -- Waiting with a part of the locks could deadlock. The error releases them instead.
+        locked := array(select j.id from job j where j.id = any (members) for update nowait);
+        -- A job can gain children until it is locked, so read the trees again.
+        members := _subtree_ids(ids);
+        has_all := not exists (select unnest(members) except select unnest(locked));
+      end loop;
+      return query select * from _cancel_batch(filter, ids, dry_run, cascade);
+      return;
+    exception when lock_not_available then
+      if has_all then
+        raise;
+      end if;
+    end;
+  end if;
+  return query select * from _cancel_batch(filter, ids, dry_run, cascade);
+end
+$$;
+
+create or replace function _set_write_limit(writes bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('write_limit'), writes::text, true);
+
+create or replace function _open_write_budget()
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + 2000);
+
+create or replace function _pause_sweeps(queue_id bigint, took interval)
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
+  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
+
+create or replace function _rank_lock_key(clock timestamptz, rank integer)
+returns bigint
+language sql
+stable
+return _advice_lock_key(
+  'rank ' || rank::text, date_part('epoch', _polling_period_end(clock))::bigint);
+
+create or replace function _ready_jobs_go_first(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_examined constant integer := 1000;
+  clock constant timestamptz := _now();
+begin
+  -- An end that is more than a second ahead means that the clock was set back.
+  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
+    return false;
+  end if;
+  -- No claim takes the jobs of a paused queue.
+  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
+    return false;
+  end if;
+  return exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.expires_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit max_examined
+    ) due
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and (due.expires_at is null or due.expires_at > clock));
+end
+$$;
+
+create or replace function _release_advice_lock()
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  upper_half constant oid := ((_advice_lock_key('', 0) >> 32) & 4294967295)::oid;
+  own_pid constant integer := pg_backend_pid();
+begin
+  perform pg_advisory_unlock((l.classid::bigint << 32) | l.objid::bigint)
+  from pg_catalog.pg_locks l
+  where l.pid = own_pid
+    and l.locktype = 'advisory'
+    and l.classid = upper_half
+    and l.objsubid = 1  -- a bigint key
+    and l.mode = 'ExclusiveLock';
+  return true;
+exception when insufficient_privilege then
+  -- An administrator has revoked the access to pg_locks.
+  return false;
+end
+$$;
+
+create or replace function _writes_left()
+returns bigint
+language sql
+volatile
+return greatest(0, coalesce(
+  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
+
+create or replace function _reserve_writes(n integer)
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
+
+create or replace function _sample_dead_by_error(
+  queue_name text,
+  origin_ids bigint[],
+  letter_queue_ids bigint[]
+)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  -- `offset 0` keeps each scan a TID range scan of one page.
+  with dead as (
+    select (select v.name from queue v where v.id = d.queue_id limit 1)::text as origin,
+      null as letters_in, d.id, d.reason, d.error, d.dead_at, p.page_start, p.stride
+    from _sample_pages('dead_job') p
+    cross join lateral (
+      select x.queue_id, x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.ctid > p.page_start and x.ctid < p.page_end offset 0
+    ) d
+    where d.queue_id = any (origin_ids)
+    union all
+    select l.queue, q.name::text, j.id, l.reason, l.error, j.enqueued_at, p.page_start, p.stride
+    from _sample_pages('job') p
+    cross join lateral (
+      select x.lane_id, x.id, x.enqueued_at, x.payload
+      from job x where x.ctid > p.page_start and x.ctid < p.page_end offset 0
+    ) j
+    cross join lateral (
+      select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
+    ) q
+    cross join jsonb_to_record(
+      jsonb_path_query_first(j.payload, 'strict $ <question mark> (@.schema == "pgq_sql.dead-letter.v1")')
+    ) l (queue text, reason text, error text)
+    where cardinality(array_remove(letter_queue_ids, null)) > 0
+      and _queue_of(j.lane_id) = any (letter_queue_ids)
+      and l.queue is not null and coalesce(queue_name, q.name) in (l.queue, q.name)
+  )
+  select g.origin collate "default", g.letters_in collate "default", g.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    s.count, g.first_dead_at, g.last_dead_at, g.job_id, s.exact
+  from (
+    select d.origin, d.letters_in, d.reason, _error_group(d.error) as pattern, d.stride,
+      count(*) as jobs, count(distinct d.page_start) as pages,
+      min(d.dead_at) as first_dead_at, max(d.dead_at) as last_dead_at, max(d.id) as job_id
+    from dead d
+    group by 1, 2, 3, 4, 5
+  ) g
+  cross join _scale_sample(g.jobs, g.pages, g.stride) s;
+end
+$$;
+
+create or replace function _sample_pages(relation regclass)
+returns table (page_start tid, page_end tid, stride bigint, table_pages bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  largest_pages bigint;
+begin
+  select max(s.pages), sum(s.pages)::bigint into largest_pages, table_pages
+  from (select) one_row
+  -- pg_partition_tree returns no row for a table that is not partitioned.
+  left join pg_partition_tree(relation) p on true,
+    lateral (select pg_relation_size(coalesce(p.relid, relation))
+      / current_setting('block_size')::integer) s (pages);
+  stride := table_pages / 100 + 1;
+  return query
+  select format('(%s,0)', p.page)::tid, format('(%s,0)', p.page + 1)::tid, stride, table_pages
+  from generate_series(0, largest_pages, stride) run_start,
+    -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
+    lateral (select run_start + (hashint8(run_start) & _max_integer()) % stride) p (page);
+end
+$$;
+
+create or replace function _sample_retrying_by_error(queue_ids bigint[])
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    s.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, s.exact
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, p.stride,
+      count(*) as jobs, count(distinct p.page_start) as pages, max(j.id) as job_id,
+      max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt, min(j.due_at) as next_run_at
+    from _sample_pages('job') p
+    -- `offset 0` keeps the scan a TID range scan of one page.
+    cross join lateral (
+      select x.id, x.lane_id, x.attempt, x.lease_until, x.last_error,
+        coalesce(_lease_end(x), x.run_at) as due_at, _may_have_substate(x, clock) as is_candidate
+      from job x where x.ctid > p.page_start and x.ctid < p.page_end offset 0
+    ) j
+    where case when j.is_candidate and _queue_of(j.lane_id) = any (queue_ids)
+      then _substate(j.id, clock) = 'retrying' end
+    group by 1, 2, 3
+  ) g
+  cross join _scale_sample(g.jobs, g.pages, g.stride) s;
+end
+$$;
+
+create or replace function _scale_sample(jobs bigint, pages bigint, stride bigint)
+returns table (count bigint, exact boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select case when pages >= 3 then jobs * stride else jobs end,
+    case when stride = 1 then true when pages >= 3 then false end
+$$;
+
+create or replace function _search_jobs(
+  filter jsonb,
+  after bigint,
+  n integer,
+  max_id bigint default null,
+  max_reads integer default null
+)
+returns table (job_id bigint, job_state text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+  sources text[] := _filter_sources(filter);
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := coalesce(after, 0);
+  first_step constant integer := 250;
+  max_step constant integer := 1000000;
+  step integer := first_step;
+  reads bigint := 0::bigint;
+  -- A later batch tries the ids first, because earlier batches can leave dead index entries.
+  whole_queue boolean := filter ->> 'queue' is not null and (direction < 0 or last_id = 0);
+  wanted integer := n;
+  scan record;
+  source text;
+  parent constant bigint := (filter ->> 'parent_id')::bigint;
+  indexed bigint[] := coalesce(
+    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
+  -- Matches from an index count towards n once the scan by id has passed them.
+  ahead bigint[] := '{}'::bigint[];
+begin
+  if indexed is not null then
+    return query
+    select s.job_id, s.job_state
+    from _scan_jobs(filter, indexed) s
+    where s.matches and direction * s.job_id > direction * last_id;
+    return;
+  end if;
+  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
+    while n is null or wanted > 0 loop
+      indexed := _linked_children(parent, last_id, step, direction);
+      for job_id, job_state in
+        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
+      loop
+        wanted := wanted - 1;
+        return next;
+      end loop;
+      last_id := indexed[step];
+      exit when last_id is null or last_id >= max_id;
+      reads := reads + step;
+      if reads >= max_reads and wanted > 0 then
+        return query select last_id, null::text;
+        return;
+      end if;
+    end loop;
+    return;
+  end if;
+  if filter <question mark> 'dedup_key' and 'job' = any (sources) then
+    for job_id, job_state in
+      select s.job_id, s.job_state
+      from _scan_jobs(filter,
+        _key_holders(filter ->> 'dedup_key', _queue_ids(filter ->> 'queue')), sources => '{job}') s
+      where s.matches and direction * s.job_id > direction * last_id
+    loop
+      ahead := ahead || job_id;
+      return next;
+    end loop;
+    sources := array_remove(sources, 'job');
+  end if;
+  while n is null
+    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
+  loop
+    if reads >= max_reads and sources <> '{}' then
+      return query select last_id, null::text;
+      return;
+    end if;
+    -- Testing a job can cost much more than reading it, so first see whether the queue fits.
+    if whole_queue then
+      whole_queue := step > (
+        select count(*)
+        from _scan_jobs(
+          jsonb_build_object('queue', filter -> 'queue'), n => step, sources => sources));
+    end if;
+    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and follows) as ids,
+      array_agg(s.job_state) filter (where s.matches and follows) as states
+    into scan
+    from _scan_jobs(
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
+    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
+    return query select * from unnest(scan.ids, scan.states);
+    wanted := wanted - coalesce(cardinality(scan.ids), 0);
+    exit when scan.complete or wanted <= 0 or scan.last_id >= max_id;
+    last_id := scan.last_id;
+    reads := reads + step;
+    -- While a tenth of the jobs match, no other way can be much cheaper. The other ways also start
+    -- at the front of an index, where they would pass the entries of all earlier batches.
+    if 10 * cardinality(scan.ids) >= step then
+      step := least(2 * step, max_step);
+      continue;
+    end if;
+
+    foreach source in array sources loop
+      indexed := _search_payload_index(source, filter -> 'payload_has', step);
+      if indexed is null and source = 'job' and filter ->> 'state' is not null then
+        indexed := _search_state_index(filter, step);
+      elsif indexed is null and source = 'done_job' then
+        indexed := _search_history_index(filter, step);
+      end if;
+      continue when indexed is null or cardinality(indexed) = step;
+      for job_id, job_state in
+        select s.job_id, s.job_state
+        from _scan_jobs(filter, indexed, sources => array[source]) s
+        where s.matches and direction * s.job_id > direction * last_id
+      loop
+        ahead := ahead || job_id;
+        return next;
+      end loop;
+      sources := array_remove(sources, source);
+    end loop;
+    step := least(2 * step, max_step);
+    whole_queue := filter ->> 'queue' is not null;
+  end loop;
+end
+$$;
+
+create or replace function _sweep_pause_end(queue_id bigint)
+returns numeric
+language sql
+stable
+return coalesce(nullif(
+  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
+
+create or replace function _try_advice_lock(key bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  is_taken boolean;
+begin
+  -- The shared lock stops other sessions here while this one reads pg_locks. An exclusive lock
+  -- would be indistinguishable from one that the session already holds.
+  if not (_lock_is_free(key) and pg_try_advisory_lock_shared(key)) then
+    return false;
+  end if;
+  is_taken := _release_advice_lock() and pg_try_advisory_lock(key);
+  perform pg_advisory_unlock_shared(key);
+  return is_taken;
+end
+$$;
+
+create or replace function _without_key(filter jsonb, key text)
+returns jsonb
+language sql
+immutable
+return case jsonb_typeof(filter) when 'object' then filter - key else filter end;
+
+create or replace function _retry_window_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _now() - interval '24 hours';
+  usual constant queue := _reset_queue_settings(null, '{}');
+begin
+  return query
+  select 'info', 'short retry window', format('queue "%s"', q.name),
+    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
+      d.jobs, d.example),
+    format('To outlast an outage, set retry_for on the task or the queue. For one day, run: '
+      'select %I.alter_queue(%L, options => ''{"retry_for": "1 day"}'');', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select count(*) as jobs, max(j.id) as example
+    from (
+      select x.id, x.reason, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
+      from dead_job x
+      where x.queue_id = q.id and x.dead_at > since
+      order by x.dead_at desc
+      limit 100
+    ) j
+    where j.reason = 'max attempts exceeded' and j.attempt = usual.max_attempts
+      and num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
+  ) d
+  where q.current and d.jobs > 0
+    and (q.max_attempts, q.retry_factor, q.retry_delay)
+      = (usual.max_attempts, usual.retry_factor, usual.retry_delay)
+  order by q.name;
+end
+$$;
+
+create or replace function _job_updates()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass);
+
+create or replace function _advice_observations()
+returns table (
+  asked_at numeric,
+  sampled_since numeric,
+  sampling_key bigint,
   polled_until numeric,
   waited numeric,
   counted_at numeric,
@@ -34966,13 +35692,61 @@ returns table (
 )
 language sql
 stable
-set search_path from current
 as $$
   select *
   from jsonb_to_record(
     coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, polled_until numeric, waited numeric,
-    counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
+    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+$$;
+
+create or replace function _history_partitions()
+returns table (part regclass, has_index boolean, index_definition text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select p.relid,
+    exists (
+      select from pg_index i
+      where i.indexrelid = to_regclass(quote_ident(n.index_name))
+        and i.indrelid = p.relid and i.indisvalid
+      offset 0),
+    format(
+      '%I on %I.%I (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
+      n.index_name, current_schema(), n.table_name)
+  from pg_partition_tree('done_job') p
+  cross join lateral (
+    select c.relname::text, c.relname::text || '_irregular' from pg_class c
+    where c.oid = p.relid
+    offset 0
+  ) n (table_name, index_name)
+  where p.isleaf;
+end
+$$;
+
+create or replace function _index_history(part regclass)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  definition text;
+begin
+  select p.index_definition into definition
+  from _history_partitions() p
+  where p.part = _index_history.part and not p.has_index;
+  if found then
+    execute 'create index ' || definition;
+  end if;
+exception when others then
+  -- An event trigger may forbid DDL, for example. Searches do not need the index.
+  raise debug 'cannot index %: %', part, sqlerrm;
+end
 $$;
 
 comment on table queue is
@@ -36083,7 +36857,7 @@ comment on function _head_is_stalled is 'Private: returns whether an unclaimed j
 
 comment on function _move_group_cursor is 'Private: records the last group that round robin visited in a lane.';
 
-comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n queued jobs per group and returns whether it parked or unparked any job.';
+comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
 
 comment on function _park_group_jobs is 'Private: parks the due jobs of one group and returns whether there were any.';
 
@@ -36205,7 +36979,8 @@ comment on function deliver_outbox is $comment$
 Enqueues jobs from an outbox atomically.
 
 The queue keeps a receipt for each payload, and skips a payload that already has one. Returns the
-number of payloads that were not skipped.
+number of payloads that were not skipped. A receipt is a dedup key that begins with `pgq.outbox:`,
+and does not affect the job's own keys.
 
 Arguments:
   queue: The name of the queue that receives the jobs.
@@ -36235,9 +37010,11 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
-  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
-  it deletes signals that the job has not received.
+* `replace` overwrites that job. A running job is not replaced, nor is one that has children or
+  whose expired lease has not been swept. In those cases the new job is inserted and takes over the
+  key. The call warns if it deletes signals that the job has not received. A suspended job stays
+  suspended. Without `delay` or `run_at` the job keeps its run time, but a new priority makes it due
+  at once.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
@@ -36268,12 +37045,14 @@ Arguments:
   dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
     require it.
   dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
-  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_for: How long the key is held, also against calls without `dedup_for`. In this window,
+    `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
     then runs again after them. If they all end before its ack, the job ends with a warning, so
     prefer `wait_for_children`.
-  depends_on: Up to 1000 live jobs that must finish first.
+  depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
+    is replayed, so naming one raises a warning.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `run` for children and `cancel` for dependencies.
   headers: A JSON object of up to `max_payload` bytes.
@@ -36282,7 +37061,9 @@ Arguments:
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
     stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
-    has cancelled.
+    has cancelled. It is case-sensitive, and Python sends a UUID in lower case with hyphens. It also
+    names the job's dead letter, so export both queues together. A job that the call finds by its
+    dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -36294,7 +37075,8 @@ Options:
     `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
     and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
-    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+    Unix epoch, a Thursday, plus `dedup_offset`. A month is 30 days. It cannot be combined with
+    `debounce`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
   suspended: If true, the job starts suspended.
   attempt: The number of attempts that the job has already used, from 0 to 1000000.
@@ -36434,13 +37216,16 @@ Returns one of these outcomes. A stale lease is not an error, so check the resul
 * `lost`: the lease has expired or the job was claimed again. Nothing changes.
 * `gone`: the job is no longer live.
 
+Above READ COMMITTED, the call fails if another session has renewed the lease since the transaction
+took its snapshot. Choose a `visibility_timeout` that needs no `heartbeat` during the transaction.
+
 Arguments:
   job_id: The job, as `claim` returned it.
   token: The token of the lease, as `claim` returned it.
   result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
     in history or has a parent.
 
-Errors: 22023, JQ007.
+Errors: 22023, JQ007; 40001 above READ COMMITTED if a concurrent transaction changed the job.
 
 Example:
   select pgq_sql.ack(job_id => 1, token => 1, result => '{"sent": true}');
@@ -36459,7 +37244,7 @@ Arguments:
     deletes the job without history, and null uses that setting.
   result: Any JSON value, as in `ack`.
 
-Errors: 22023, JQ007.
+Errors: 22023, JQ007; 40001 as in `ack`.
 
 Example:
   select pgq_sql.ack_and_keep(job_id => 1, token => 1, keep_done => '30 days');
@@ -36478,7 +37263,7 @@ Arguments:
   results: The result of each job. If one exceeds the queue's `max_payload`, its outcome is
     `result too large` and that job is not completed.
 
-Errors: 22023.
+Errors: 22023; 40001 as in `ack`.
 
 Example:
   select array_agg(outcome) from pgq_sql.ack_many(job_ids => '{1,4}', tokens => '{1,1}');
@@ -37453,7 +38238,7 @@ The call skips a tree that another transaction has locked. If it selects `n` dea
 all of them, it warns that later ones may be left.
 
 The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
-For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
+For dead letters that an earlier release stored, see "Use old data" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
 letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
@@ -37479,8 +38264,8 @@ $comment$;
 comment on function unblock_group is $comment$
 Unblocks a group that is blocked by dead jobs.
 
-A dead job blocks its group if the queue's `dead_group` is `block`. The jobs remain dead. Returns
-the number of jobs that blocked the group.
+A dead job blocks its group if the queue's `dead_group` was `block` when it died. The jobs remain
+dead. Returns the number of jobs that blocked the group.
 
 Arguments:
   queue: The name of the queue.
@@ -37568,7 +38353,8 @@ Returns `cancelled`, or `gone` if there is no such live job. Returns `has childr
 nothing if the job has unfinished children and `cascade` is false.
 
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
-channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue.
+channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue. Expiry, an
+ancestor's death and dropping or moving the queue also send the id.
 
 Arguments:
   job_id: The job to cancel.
@@ -37644,7 +38430,10 @@ Options:
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
-    attempts left. 4 to 1000000. The default is no limit.
+    attempts left. 4 to 1000000. The default is no limit. It also applies to existing jobs. A
+    healthy job can crash three times beside a faulty one, and twice more for each further one.
+    An expiry in an outage counts, and one at `max_run_time` does not. Any other end of an attempt,
+    or a redrive, resets the count.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
@@ -37789,6 +38578,9 @@ Frees a dedup key and ends its window.
 The next `enqueue` with the key inserts a job. The job that held the key is not changed. Returns
 false if the key was not held.
 
+Otherwise only `cancel`, `purge_queue` and `drop_queue` end a window early, and not for a redriven
+job, which has lost its key.
+
 Arguments:
   queue: The name of the queue.
   dedup_key: The key to free.
@@ -37823,6 +38615,8 @@ $comment$;
 comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
+A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
@@ -37830,7 +38624,8 @@ have returned. Any other job that had children or unmet dependencies is suspende
 and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
-joins the end of its queue and group. Its parent and held dependents wait for it again.
+joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
+tree, restore the parent, then its children, and then resume the parent.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
@@ -38198,7 +38993,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0011
+  -- 0012
 $comment$;
 
 comment on function shard_number is $comment$
@@ -38385,6 +39180,10 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
+A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
+can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
+`pgq` and the Python client divide the search among short statements themselves.
+
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
 
@@ -38501,7 +39300,8 @@ comment on function set_storage is $comment$
 Makes the storage of all jobs of this installation logged or unlogged.
 
 A server crash or a failover deletes unlogged jobs, including dead and retained ones, but keeps
-queues, schedules, subscriptions and grants. A change rewrites the tables and blocks other calls.
+queues, schedules, subscriptions and grants. A schedule does not repeat a tick whose job was lost.
+A change of storage rewrites the tables and blocks other calls.
 
 Standbys and logical replicas do not get unlogged jobs. The first call after a crash creates a
 sequence, which event triggers must allow. If calls fail with `bad magic number in sequence` after a
@@ -38522,6 +39322,9 @@ Makes this installation a shard, with its own range of job ids.
 
 Only shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating
 the call changes nothing. Before a data-only restore, set the number of the target.
+
+At 100,000 jobs a second, the range lasts more than 20 years. When it is used up, enqueues fail, but
+workers can still claim and ack.
 
 Arguments:
   number: The shard number, 0 to 127. The shard's `2^46` job ids begin at `number << 46`.
@@ -38581,8 +39384,16 @@ comment on function import_jobs is $comment$
 Imports the lines of `export_jobs`.
 
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
-their groups. A dead, done or claimed job is skipped if its queue still has it, as after
-`purge_queue`.
+their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
+
+In an existing queue, ready jobs follow the backlog, but groups are ordered by the original run
+times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
+settings wait from the last line until the commit.
+
+A dead, done or claimed job is skipped if its queue has one with the same id, `enqueued_at`,
+settings, payload and headers, or if its external id names its dead letter. A live job that has been
+cancelled since the export is not skipped. Nor is a live or dead job whose tree or dependencies
+include an imported job, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
 `released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
@@ -38801,8 +39612,9 @@ $comment$;
 comment on function claim_group is $comment$
 Leases up to `n` jobs of one group, for a handler that processes them as a batch.
 
-Returns the columns of `claim`, with the jobs in group order. Settle them in that order. Jobs
-without a group are batched with each other.
+Returns the columns of `claim`, with the jobs in group order. Settle them in that order, and if
+one fails, release the later ones. Each job counts towards the group's limit and rate. Jobs without
+a group are batched with each other.
 
 Arguments:
   queue: The name of the queue.
@@ -39103,7 +39915,7 @@ comment on function _has_side_rows is 'Private: returns whether a job may have o
 
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
 
-comment on function _hold_group is 'Private: takes the due jobs of a paused or exhausted group out of the claims'' scan, and returns whether there were any. It parks up to n queued jobs.';
+comment on function _hold_group is 'Private: takes the due jobs of a paused or exhausted group out of the claims'' scan, and returns whether there were any. It handles up to n queued and n unparked jobs.';
 
 comment on function _import_expired_leases is 'Private: gives the imported expired leases the time at which they ended.';
 
@@ -39330,7 +40142,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
   hour ago. The call changes no schedule.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
 
-Other payloads or headers do not make a replaced list new.
+Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
+can undo a change of only those values. A schedule that `schedule` created or last changed is never
+pruned.
 
 Replaced lists are remembered for 30 days. A Python worker without an application name uses
 `default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
@@ -39453,6 +40267,8 @@ Pauses one group, so that claims return none of its jobs.
 Pass at most one of `until` and `duration`. Without either, the pause lasts until `resume_group`.
 The call never shortens an existing pause. Running jobs and `enqueue` are not affected.
 
+Claims make the first job of a paused or rate-limited group `scheduled`, and the others `waiting`.
+
 Returns false if the group was already paused for at least as long, or if `until` has passed.
 
 Arguments:
@@ -39569,7 +40385,8 @@ The first write wins. Returns the stored value and an outcome: `saved`, `existin
 `gone` as in `ack`. Only `saved` changes anything. To make other writes happen exactly once, make
 them in the same transaction, and roll it back unless the outcome is `saved`.
 
-A job has at most 1000 steps and waits, with 16 MiB in all.
+A job has at most 1000 steps and waits, with 16 MiB in all. They are deleted with the job or its
+history. Dead letters, exports and moves keep them.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -39698,6 +40515,9 @@ Returns a signal of a running job, or releases the job until the signal arrives.
 After `signalled` or `timed out`, every later call with this name returns the same. A wait that has
 begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
 `wait_for_any`.
+
+A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
+group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -40119,7 +40939,7 @@ comment on function _try_share_limits is 'Private: keeps the limits of a queue f
 
 comment on function _unblock_dead_jobs is 'Private: starts the retention of up to n dead jobs that blocked a group of a dropped queue.';
 
-comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
+comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it made progress.';
 
 comment on function _unrecorded_capabilities is 'Private: returns the capabilities of roles that have no row in access_grant but hold all privileges of a capability.';
 
@@ -40163,7 +40983,8 @@ These substates select some of the `ready` and `scheduled` jobs. A job has at mo
 
 - `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
   A release is not an attempt, so it does not change this, unless it follows a failure that
-  `save_retry_state` has recorded. A redriven job is not retrying.
+  `save_retry_state` has recorded. A redriven job is not retrying, nor is one that waits to repeat
+  a step with its own `max_attempts`.
 - `sleeping`: The job was released until the end of a sleep.
 - `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
 
@@ -40540,8 +41361,6 @@ comment on function _retry_for_option is 'Private: returns the option retry_for,
 
 comment on function _retry_settings is 'Private: returns the retry settings of a call that has the option retry_for, with a value for each one that is null.';
 
-comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
-
 comment on function _running_jobs is 'Private: returns the running jobs among the first n jobs of each lane of a queue that were due at due_by, and for how long they have run. That time is null if their start is unknown.';
 
 comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
@@ -40696,6 +41515,10 @@ Acks a run that has added children, so that the job runs again even if they have
 Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
 apart. New handlers should use `wait_for_children` instead.
 
+The Python worker calls it if a handler has read `job.children`, except for a batch. To avoid the
+second run, call `child_results` after the children have ended. Such a handler should add its
+children in `job.transaction()` or `batch.transaction()`, so that a failed run leaves none behind.
+
 Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
 as in `ack`.
 
@@ -40736,6 +41559,7 @@ Returns the number of a running job's children, or releases the job until they h
 * `ended`: the first `children` rows of `child_results` have an outcome. The number can be 0.
 * `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
   again when its children have ended, unless its `on_dead` prevents that. Signals do not wake it.
+  It frees its group's slot.
 * `lost` or `gone`, as in `ack`.
 
 The number is saved as a step, so every later call with this name returns the same, even if the job
@@ -40954,8 +41778,6 @@ comment on function _is_valid_position is 'Private: returns whether _check_job w
 comment on function _is_valid_retry_for is 'Private: returns whether retry_for is in range.';
 
 comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
-
-comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
 
 comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
 
@@ -41440,7 +42262,7 @@ comment on function _polling_lock_key is 'Private: returns the key of the adviso
 
 comment on function _polling_period_end is 'Private: returns the next full or half minute, at which all consumers that poll because of contention try notifications again.';
 
-comment on function _set_advice_state is 'Private: stores a row of _advice_observations for the session''s next wait_advice.';
+comment on function _set_advice_state is 'Private: stores a row of _advice_session_state for the session''s next wait_advice.';
 
 comment on function _sweep_stopped_attempts is 'Private: checks the first n rows of stopped_attempt and deletes those whose jobs have ended. It returns whether more may be left.';
 
@@ -41455,7 +42277,9 @@ sessions keep waiting for each other in this way. Call it after a notification, 
 * Otherwise call `wait_end` if `wait_begin` is in effect, and sleep at most `poll_ms` milliseconds
   after an empty claim. Ask again after `valid_ms`, even without a notification.
 
-The function compares the calls of a session, and can keep advisory locks between them. Call it
+The more consumers poll, the longer the `poll_ms` of the later ones. It can change with each answer.
+
+The function compares the calls of a session, and can keep an advisory lock between them. Call it
 on the connection of `wait_begin`, outside a transaction block. A consumer that never calls it
 keeps its notifications.
 
@@ -41471,15 +42295,9 @@ comment on column stopped_attempt.job_id is 'Id of the job, which may have ended
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';
 
-comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
-
 comment on function _claim_must_maintain is 'Private: returns whether a claim maintains its queue, unless another session does.';
 
-comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
-
-comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
-
-comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_partitions.';
+comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_indexes.';
 
 comment on function _is_maintained_by_others is 'Private: returns whether a claim can skip the maintenance that is due, because another session is maintaining the queue or has just done so.';
 
@@ -41507,7 +42325,67 @@ comment on table discarded_job is 'Jobs that have left history early and may sti
 
 comment on column discarded_job.job_id is 'Id of the deleted job.';
 
-comment on function _advice_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+comment on function _advice_lock_key is 'Private: returns the key of an advisory lock that wait_advice keeps between calls.';
+
+comment on function _advice_session_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
+comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write budget, and to that of its maintenance while it catches up.';
+
+comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases, or under the default retry settings.';
+
+comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
+
+comment on function _expired_lease_hint is 'Private: returns the start of doctor''s advice for a job whose leases keep expiring.';
+
+comment on function _history_indexes is 'Private: returns the index of irregular jobs that each leaf partition of done_job should have. `is_valid` is null if the index does not exist.';
+
+comment on function _index_unused_history is 'Private: builds the missing indexes of history, if the installation has no queue.';
+
+comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes.';
+
+comment on function _lock_and_cancel_batch is 'Private: calls _cancel_batch, if possible in the subtransaction that has locked the jobs.';
+
+comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
+
+comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
+
+comment on function _rank_lock_key is 'Private: returns the key of the advisory lock that the polling consumer with this rank holds.';
+
+comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
+
+comment on function _release_advice_lock is 'Private: releases the lock that the session keeps for wait_advice, if any. Returns false if it cannot find out which one that is.';
+
+comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+comment on function _sample_dead_by_error is 'Private: estimates the rows of count_matching_by_error from a sample of all dead jobs and dead letters. A null queue_name means all queues.';
+
+comment on function _sample_pages is 'Private: chooses about 100 pages of a table. Each stands for `stride` pages.';
+
+comment on function _sample_retrying_by_error is 'Private: estimates the rows of count_retrying_by_error from a sample of all live jobs.';
+
+comment on function _scale_sample is 'Private: turns the number of jobs on `pages` pages of _sample_pages into a figure.';
+
+comment on function _search_jobs is 'Private: is _matching_jobs with two optional limits on the jobs that it reads.';
+
+comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
+
+comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
+
+comment on function _try_advice_lock is 'Private: replaces the lock that the session keeps for wait_advice with this one, unless another session holds it. Returns whether it took the lock.';
+
+comment on function _without_key is 'Private: removes a key from a filter that has not been checked, and so may be no object.';
+
+comment on function _writes_left is 'Private: returns how many more jobs the current call may write; see _open_write_budget.';
+
+comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
+
+comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
+
+comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
+
+comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
+
+comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
 
 perform set_config('check_function_bodies', check_bodies, true);
 
@@ -41515,7 +42393,7 @@ do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0011');
+insert into alembic_version (version_num) values ('0012');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -41527,7 +42405,7 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0011' then
+elsif replace(installed, 'base', '0000') < '0012' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
