@@ -1,7 +1,6 @@
 """Serves the dashboard, for `pgq web` and `pgq demo --web`."""
 
 import os
-import signal
 import socket
 import sys
 from importlib import import_module
@@ -49,6 +48,7 @@ def serve(listener: socket.socket, target: Target, as_json: bool, **options: Any
 
     from ...web import create_app
     from ...web._access._security import loopback_auth
+    from ...worker._internal import handle_signals
 
     password = os.environ.get(PASSWORD)
     auth = None if password else loopback_auth
@@ -63,17 +63,13 @@ def serve(listener: socket.socket, target: Target, as_json: bool, **options: Any
 
     # This handler runs before uvicorn has set its own, and when uvicorn repeats the signal at its
     # end. It raises no exception, because Python ignores one in a finalizer, as after an import.
-    def stop(*_: object) -> None:
+    def stop() -> None:
         server.should_exit = True
 
-    previous = {number: signal.signal(number, stop) for number in (signal.SIGINT, signal.SIGTERM)}
-    try:
+    with handle_signals(stop):
         if as_json:
             print_json({"url": url})
         else:
             print(f"The dashboard is at {url} (Ctrl-C stops it)")
         sys.stdout.flush()
         server.run([listener])
-    finally:
-        for number, handler in previous.items():
-            signal.signal(number, handler)
