@@ -20,6 +20,7 @@ from support.worker.workers import (
     messages,
     running,
     set_timings,
+    wait_until_listening,
 )
 
 WATCHED = """
@@ -59,7 +60,8 @@ def contended(client, conn, monkeypatch, record, queues):
     client.pause_queue("q2")
     worker = Worker(client, dict.fromkeys(queues, record), poll_interval=timedelta(seconds=NEVER))
     with running(worker):
-        wait_until_watched(conn, ALL)
+        # The worker asks for advice only if it receives both of these notifications.
+        wait_until_listening(worker, ALL)
         client.cancel(client.enqueue("q", delay=timedelta(seconds=59)).job_id)
         client.enqueue("q2", "held")
         wait_until_watched(conn, ["quiet"])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
@@ -94,6 +94,19 @@ def listening(conn: Connection) -> list[int]:
         " and database = (select oid from pg_database where datname = current_database())"
     ).fetchall()
     return [int(str(pid)) for (pid,) in rows]
+
+
+def wait_until_listening(worker: Worker, queues: Collection[str] = ("q",)) -> None:
+    """Wait until the worker receives the notifications of these queues.
+
+    An idle lock does not show that: `wait_begin` takes it and returns the channel for LISTEN.
+    """
+
+    def is_listening(queue: str) -> bool:
+        poller = worker._dispatcher and worker._dispatcher._pollers.get(queue)
+        return bool(poller and poller.policy.is_listening)
+
+    wait_until(lambda: all(map(is_listening, queues)), WAIT_TIMEOUT)
 
 
 def steal(client: Client, job: Job) -> None:
