@@ -1,7 +1,7 @@
 """Open the release after the frozen one.
 
-This writes the new release's empty migrations, raises the version numbers, and registers the
-frozen release with the tests of compatibility. The Makefile then builds the generated files.
+This writes the new release's empty migrations, raises the version numbers, and records the
+commit of the frozen release for the tests of upgrades. The Makefile then builds the generated files.
 """
 
 from __future__ import annotations
@@ -17,10 +17,9 @@ from pathlib import Path
 import build_sql
 from build_sql import RELEASES, SUMS, BuildError
 
-DIFFERENCES = "tests/lab/previous/differences.toml"
-
 WITH_SCHEMA_NUMBERS = (
     "sql/functions/interface/schema_version.sql",
+    "sql/functions/interface/min_client_version.sql",
     "docs/howto/alembic.md",
     "docs/howto/fastapi.md",
     "docs/howto/upgrade.md",
@@ -98,7 +97,7 @@ def open_release(root: Path, revision: str) -> Release:
     edits = Edits(root)
     _add_migrations(edits, frozen, opened)
     _raise_versions(edits, frozen, opened)
-    _register_for_tests(edits, frozen, commit)
+    _record_commit(edits, frozen, commit)
     edits.write()
     return opened
 
@@ -162,21 +161,10 @@ def _raise_versions(edits: Edits, frozen: Release, opened: Release) -> None:
     edits.replace("CHANGELOG.md", "\n## ", f"\n{heading}\n\nThis release is in development.\n\n## ")
 
 
-def _register_for_tests(edits: Edits, frozen: Release, commit: str) -> None:
+def _record_commit(edits: Edits, frozen: Release, commit: str) -> None:
     edits.replace(
         "bench/harness/baseline.py", "\n}\n", f'\n    "{frozen.schema}": "{commit}",\n}}\n'
     )
-
-    programs = "tests/python/compatibility/test_programs_0_{}.py"
-    model = edits.read(programs.format(frozen.number - 1))
-    edits.files[programs.format(frozen.number)] = _renumbered(model, frozen)
-
-    # The omitted tests check the repository, so they apply to every release.
-    text = edits.read(DIFFERENCES)
-    header = _renumbered(text.partition("[renamed]\n")[0], frozen) + "[renamed]"
-    tables = re.split(r"(?m)^(?=\[\[)", text)
-    omitted = [table.strip() for table in tables if table.startswith("[[omitted]]")]
-    edits.files[DIFFERENCES] = "\n\n".join([header, *omitted]) + "\n"
 
 
 def _renumbered(text: str, frozen: Release) -> str:

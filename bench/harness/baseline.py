@@ -17,6 +17,7 @@ COMMITS = {
     "0009": "f4e81225",
     "0010": "555fe283",
     "0011": "6fb0aa49",
+    "0012": "86b47f4b",
 }
 """The commit of the package that introduced each frozen schema release."""
 

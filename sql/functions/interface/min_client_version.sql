@@ -12,14 +12,16 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0.1.0';
+  return '0.12.0';
 end
 $$;
 
 comment on function min_client_version is $comment$
 Returns the oldest version of the Python package whose calls this schema supports.
 
+That is the package of the previous release, which keeps running during a rollout or a rollback.
+
 Example:
   select pgq_sql.min_client_version();
-  -- 0.1.0
+  -- 0.12.0
 $comment$;

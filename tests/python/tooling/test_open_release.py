@@ -24,8 +24,6 @@ FOLDERS = (
     "python/pgq_sql/_schema",
     "python/pgq_sql/django/migrations",
     "sql",
-    "tests/lab/previous",
-    "tests/python/compatibility",
 )
 
 
@@ -77,16 +75,12 @@ def test_the_opened_release_can_be_built_and_frozen(root):
 
 
 def test_the_frozen_release_becomes_the_previous_one(root):
-    before = tomllib.loads((root / open_release.DIFFERENCES).read_text())
-
     assert run(root) == 0
 
     commits = runpy.run_path(root / "bench/harness/baseline.py")["COMMITS"]
     assert commits[FROZEN] == git(root, "rev-parse", "--short=8", "HEAD")
-    after = tomllib.loads((root / open_release.DIFFERENCES).read_text())
-    assert after == {"release": FROZEN, "renamed": {}, "omitted": before["omitted"]}
-    programs = root / f"tests/python/compatibility/test_programs_0_{OLD}.py"
-    assert f'@each_program("0.{OLD}")' in programs.read_text()
+    oldest_client = (root / "sql/functions/interface/min_client_version.sql").read_text()
+    assert f"return '0.{OLD}.0'" in oldest_client
 
 
 def test_the_pages_on_upgrades_get_the_new_numbers(root):

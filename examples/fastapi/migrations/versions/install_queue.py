@@ -9,7 +9,7 @@ down_revision = None  # in an existing project, the latest revision
 
 
 def upgrade() -> None:
-    pgq_sql.alembic.upgrade(op, to="0012")
+    pgq_sql.alembic.upgrade(op, to="0013")
     op.execute("select pgq_sql.create_queue('mails')")
     op.execute("""select pgq_sql.alter_queue('mails', keep_done => '7 days',
         options => '{"retry_for": "1 day", "max_crashes": 6}')""")
@@ -22,4 +22,4 @@ def downgrade() -> None:
         raise exception 'removing pgq_sql would delete live or dead jobs';
       end if;
     end $$""")
-    pgq_sql.alembic.downgrade(op, to="base", from_="0012")  # deletes all queues and their history
+    pgq_sql.alembic.downgrade(op, to="base", from_="0013")  # deletes all queues and their history
