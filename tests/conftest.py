@@ -22,7 +22,7 @@ from pgq_sql import Client
 from pgq_sql.worker._runtime._timings import TIMINGS
 from pgq_sql.worker._services._sweeper import Sweeper
 from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load within a short timeout
-from support import environment, targets
+from support import environment, targets, time_limit
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
 from support.postgres import running_server
 from support.postgres.cluster import routed_cluster, server_with_plproxy
@@ -41,6 +41,7 @@ pytest.register_assert_rewrite(
 )
 
 MAX_PROCESSES = 16  # each runs its own server
+SLOW_TIMEOUT = 3600  # seconds
 
 
 def pytest_addoption(parser):
@@ -60,6 +61,7 @@ def pytest_addoption(parser):
 @pytest.hookimpl(trylast=True)  # after pytest has chosen the colours of its own report
 def pytest_configure(config):
     config.addinivalue_line("markers", "before_release: slow, and required before each release")
+    config.pluginmanager.register(time_limit)
     # A shell starts background jobs with SIGINT ignored, and subprocesses would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -124,6 +126,9 @@ def pytest_ignore_collect(collection_path, config):
 def pytest_collection_modifyitems(config, items):
     for item in targets.slow_cases(items):
         item.add_marker("slow")
+    for item in items:
+        if item.get_closest_marker("slow"):
+            item.add_marker(pytest.mark.timeout(SLOW_TIMEOUT))
     if target := _target(config):
         others = [item for item in items if not targets.includes(target, item)]
         config.hook.pytest_deselected(items=others)
