@@ -1,7 +1,8 @@
 """Open the release after the frozen one.
 
 This writes the new release's empty migrations, raises the version numbers, and records the
-commit of the frozen release for the tests of upgrades. The Makefile then builds the generated files.
+commit of the frozen release for the tests of upgrades. The Makefile then builds the generated
+files.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from build_sql import RELEASES, SUMS, BuildError
 WITH_SCHEMA_NUMBERS = (
     "sql/functions/interface/schema_version.sql",
     "sql/functions/interface/min_client_version.sql",
+    "python/pgq_sql/_schema/_versions.py",
     "docs/howto/alembic.md",
     "docs/howto/fastapi.md",
     "docs/howto/upgrade.md",
@@ -27,7 +29,6 @@ WITH_SCHEMA_NUMBERS = (
 )
 WITH_PACKAGE_VERSION = {
     "pyproject.toml": '\nversion = "{}"',
-    "python/pgq_sql/_schema/_versions.py": 'PACKAGE = "{}"',
     "docs/howto/install.md": "pgq_sql-{}-",
     "docs/howto/production.md": "pgq_sql-{}-",
 }

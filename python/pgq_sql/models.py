@@ -453,8 +453,8 @@ class ScheduleState:
     last_skip_at: datetime | None
     last_error: str | None
     changed_at: datetime
-    options: dict[str, Any] | None
-    """The JSON values of the view `schedule_options`, or None if that view cannot be read."""
+    options: dict[str, Any]
+    """The JSON values of the view `schedule_options`."""
 
 
 @dataclass(frozen=True, slots=True)

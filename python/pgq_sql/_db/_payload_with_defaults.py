@@ -12,5 +12,5 @@ class PayloadWithDefaults(dict[str, object]):
         return self.defaults[name]
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Pickle a plain dict, which a process with an earlier package or none can load."""
+        """Pickle a plain dict, which a process without this package can load."""
         return dict, (dict(self),)

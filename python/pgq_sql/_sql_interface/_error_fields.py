@@ -21,8 +21,6 @@ class ErrorFields(NamedTuple):
     """CONSTRAINT: the rule that the call has violated."""
     queue: str | None
     """TABLE: the queue that does not exist."""
-    misplaced_option: str | None
-    """COLUMN: the rejected option, if the schema accepts it elsewhere."""
     item: str | None
     """DATATYPE: the position of the invalid job in its batch, from 1."""
     shard: str | None
@@ -32,13 +30,13 @@ class ErrorFields(NamedTuple):
 # The names of the fields of ErrorFields after sqlstate, in each driver.
 _PSYCOPG = (
     *("message_primary", "message_detail", "message_hint"),
-    *("constraint_name", "table_name", "column_name", "datatype_name", "schema_name"),
+    *("constraint_name", "table_name", "datatype_name", "schema_name"),
 )
 _ASYNCPG = (
     *("message", "detail", "hint"),
-    *("constraint_name", "table_name", "column_name", "data_type_name", "schema_name"),
+    *("constraint_name", "table_name", "data_type_name", "schema_name"),
 )
-_PG8000 = ("M", "D", "H", "n", "t", "c", "d", "s")
+_PG8000 = ("M", "D", "H", "n", "t", "d", "s")
 
 
 def driver_error(error: BaseException) -> BaseException:

@@ -4,7 +4,7 @@ import logging
 import re
 from contextlib import suppress
 
-from .. import Client, JobState, NotAllowed, QueueNotFound
+from .. import Client, JobState, QueueNotFound
 from ..tasks import Tasks
 from . import _stored
 
@@ -23,9 +23,7 @@ def job_with_id(tasks: Tasks, task_id: str) -> int | None:
                 return job.job_id if job.queue == queue else int(job.payload["job_id"])
     if numbered := re.fullmatch(_stored.JOB_PREFIX + r"(\d{1,18})", task_id):
         return int(numbered[1])
-    with suppress(NotAllowed):  # a role with grants for single functions may lack find_jobs
-        return _in_any_queue(client, task_id)
-    return None
+    return _in_any_queue(client, task_id)
 
 
 def _in_any_queue(client: Client, task_id: str) -> int | None:

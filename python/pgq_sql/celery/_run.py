@@ -125,7 +125,7 @@ def _encode_for_atomic_ack(job: RunningJob, value: object) -> object:
     if isinstance(plain, Unstorable):
         with suppress(Exception):  # the worker then drops the result, and logs the cause
             return _json.encode({"result": value})  # only this form can hold a decimal or a date
-    return plain  # released programs read the plain value, in SQL or with `client.wait`
+    return plain  # SQL and `client.wait` then read the value itself
 
 
 def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:

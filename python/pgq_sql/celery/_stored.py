@@ -45,22 +45,15 @@ def own_part(stored: object) -> dict[str, Any]:
     return dict(part) if isinstance(part, dict) else {}
 
 
-def is_copy(progress: object) -> bool:
-    """Return whether a job's progress is only a copy of the saved values."""
-    return isinstance(progress, dict) and progress.keys() == {KEY}
-
-
 def saved_values(progress: object, retries: int | None, state: object) -> dict[str, Any]:
-    """Return the saved values, from the progress and the retry state, whichever is later.
+    """Return the saved values from the retry state, unless the progress has a later retry.
 
-    The progress is later if a worker of package 0.6 has retried the job.
+    Package 0.6 stored the values in the progress, and packages up to 0.12 kept a copy there.
     """
-    copy = own_part(progress)
-    if retries is None or retries < copy.get("retries", 0):
-        return copy
-    # Such a worker also adds `failed_with` to the copy, without changing the number.
-    same_run = copy if retries == copy.get("retries", 0) else {}
-    return {**same_run, **(state if isinstance(state, dict) else {}), "retries": retries}
+    in_progress = own_part(progress)
+    if retries is None or retries < in_progress.get("retries", 0):
+        return in_progress
+    return {**(state if isinstance(state, dict) else {}), "retries": retries}
 
 
 def encode_report(state: str, meta: object) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Keeps a read about some queues from waiting for a router's other shards.
 
 A router sends a view, or a function without a queue, to every shard. Its function `_targets` omits
-the shards that a setting excludes. A router of an earlier release ignores that setting.
+the shards that a setting excludes.
 """
 
 from __future__ import annotations

@@ -10,6 +10,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from .._db._conninfo import Connection, without_driver
 from .._schema._install import SCHEMA, Unreachable, connect
+from .._schema._versions import require_migrated
 from ..errors import InvalidArgument, InvalidState, NotAllowed, translated
 from ..models import Shard
 from . import _catalog
@@ -41,7 +42,7 @@ def install(dsn: str, shard_dsn: str, *, schema: str = SCHEMA) -> None:
 
 def upgrade(dsn: str, *, schema: str = SCHEMA) -> str:
     """Regenerate the router for the oldest release among its shards, and return that release."""
-    with _router(dsn, schema) as conn:
+    with _router(dsn, schema, any_release=True) as conn:
         conn.execute("select _require_owner()")
         oldest = conn.execute(
             "select _conninfo(s.number) from shard s, _on_schema_version(s.number, false) v"
@@ -76,7 +77,7 @@ def place(dsn: str, queue: str, shard: int, *, force: bool = False, schema: str 
 
 def shards(dsn: str, *, schema: str = SCHEMA) -> list[Shard]:
     """Return the shards, and whether the router can reach each as the calling role."""
-    with _router(dsn, schema) as conn:
+    with _router(dsn, schema, any_release=True) as conn:  # shows which shards need an upgrade
         return _list_shards(conn)
 
 
@@ -113,7 +114,7 @@ def _list_shards(conn: Connection) -> list[Shard]:
 
 
 @contextmanager
-def _router(dsn: str, schema: str) -> Iterator[Connection]:
+def _router(dsn: str, schema: str, *, any_release: bool = False) -> Iterator[Connection]:
     with translated(), connect(dsn) as conn:
         conn.execute(_catalog.set_path(schema).encode())
         admitted = conn.execute(
@@ -129,6 +130,9 @@ def _router(dsn: str, schema: str) -> Iterator[Connection]:
             )
         if not admitted[0]:
             raise NotAllowed("the role may not use the router", hint="Run `pgq router grant`.")
+        if not any_release:
+            ((release,),) = conn.execute("select schema_version()").fetchall()
+            require_migrated(schema, release)
         yield conn
 
 

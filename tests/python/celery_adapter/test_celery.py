@@ -104,7 +104,10 @@ def test_retries_and_attempts_are_separate(app, tasks, client):
     client.retry(job.job_id, job.token, delay=timedelta(0))
     drain(client, tasks)
     assert (handle.state, repr(handle.result)) == ("RETRY", "OSError('down')")
-    assert client.get_job(job.job_id).progress["celery"]["retries"] == 1
+    assert (client.get_retry_state(job.job_id).retries, client.get_progress(job.job_id)) == (
+        1,
+        None,
+    )
     drain(client, tasks, with_scheduled=True)
     assert handle.get() == 2
 

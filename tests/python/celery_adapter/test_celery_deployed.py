@@ -17,19 +17,9 @@ from pgq_sql import Client, NotAllowed
 from pgq_sql.testing import drain
 from pgq_sql.web import create_app
 from support.commands.forked import start_module
-from support.install.upgrade import installed
 from support.postgres.servers import wait_until
 
 MODULE = "support.celery.shop"
-
-
-@pytest.fixture(scope="module", params=["0005", "current"])
-def template(request, server, template):
-    if request.param == "current":
-        yield template
-    else:
-        with installed(server, request.param) as name:
-            yield name
 
 
 @pytest.fixture
@@ -103,7 +93,7 @@ def test_a_job_runs_again_after_the_crash_of_a_child_process(shop, database, tmp
     assert runs == [f"retry {n}, page {10 + n}" for n in (0, 1, 1, 2)]
 
 
-@pytest.mark.parametrize("statement", ["get_progress", "heartbeat"])
+@pytest.mark.parametrize("statement", ["get_progress", "save_retry_state"])
 def test_lost_connections_around_a_retry(shop, proxy, statement):
     runs = []
 

@@ -16,13 +16,11 @@ from unittest import mock
 import pytest
 
 from pgq_sql import Client, InvalidState, JobFailed, ResultNotKept, celery
-from pgq_sql._schema._install import migrate
 from pgq_sql.celery import App, Task, shared_task
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain, eager
 from support.postgres.round_trips import RoundTrips
 from support.postgres.servers import wait_until
-from support.worker.workers import states
 
 
 @pytest.fixture(autouse=True)
@@ -195,7 +193,7 @@ class TestRetries:
         drain(client, tasks, with_scheduled=True)
         assert handle.get(60) == 1_000_000
 
-    def test_a_retry_of_package_0_6_is_continued(self, app, tasks, client):
+    def test_a_later_retry_in_the_stored_progress_is_continued(self, app, tasks, client):
         runs = []
 
         @app.task(bind=True, max_retries=9)
@@ -207,7 +205,6 @@ class TestRetries:
         drain(client, tasks)
         client.promote(job_id)
         (job,) = client.claim("default", "earlier")
-        assert client.get_progress(job_id) == {"celery": {"retries": 1, "call": {"*": [1]}}}
         later = {"celery": {"retries": 2, "call": {"*": [7]}}}
         client.heartbeat(job_id, job.token, progress=later)
         client.release(job_id, job.token)
@@ -579,27 +576,3 @@ class TestReadOfTheRetryState:
             )
         # The median leaves out new connections and the preparation of statements.
         assert median(after - before for before, after in pairwise(totals)) == 2, str(trips)
-
-    def test_a_running_worker_follows_a_downgrade_and_an_upgrade(
-        self, app, tasks, client, database, conn
-    ):
-        runs = []
-
-        @app.task(bind=True)
-        def twice(self, release):
-            state = release != "0006" and client.get_retry_state(current_job().job_id)
-            runs.append((self.request.retries, bool(state)))
-            if not self.request.retries:
-                raise self.retry(countdown=0)
-
-        def run_on(release):
-            runs.clear()
-            migrate(database, to=release, downgrade=release == "0006")
-            twice.delay(release)
-            wait_until(lambda: not states(conn))
-            return runs
-
-        with running(tasks.worker()):
-            assert run_on("head") == [(0, False), (1, True)]
-            assert run_on("0006") == [(0, False), (1, False)]
-            assert run_on("0007") == [(0, False), (1, True)]

@@ -137,15 +137,6 @@ def assert_lists_and_notices(client, dsn):
     return pgq(dsn, "discard", "--queue", "q", "--yes").err
 
 
-@pytest.mark.parametrize("release", ["0001", "0002"])
-def test_earlier_schemas(old_database, release):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        err = assert_lists_and_notices(client, old_database)
-    assert NOTICE in err
-    assert (BATCHES in err) == (release == "0002")
-
-
 def test_through_a_router(cluster):
     cluster.place("q", 1)
     with Client(cluster.shards[1]) as shard:

@@ -71,19 +71,11 @@ def test_dead_filters_and_reports_its_limits(database, client, monkeypatch):
     assert_usage_error("dead --by-error --after 1")
 
 
-def test_errors_across_releases(empty_database):
+def test_an_error_of_the_first_release_is_shown_after_the_upgrade(empty_database):
     dsn = empty_database
     _install.migrate(dsn, to="0001")
     with Client(dsn) as client:
         client.create_queue("mails")
         kill(client, "boom")
-    assert "boom" in pgq(dsn, "job", "1").out
-    assert "boom" in pgq(dsn, "dead", "mails").out
-    assert pgq_json(dsn, "stats")[0]["dead"] == 1
-    assert "would be redriven" in pgq(dsn, "redrive", "-q", "mails", "--dry-run").out
-    assert "pgq migrate" in pgq(dsn, "dead", "--by-error", fails=True).err
-    for release in ("0001", "0002"):
-        _install.migrate(dsn, to=release)
-        assert "job 77 does not exist" in pgq(dsn, "job", "77", fails=True).err
     _install.migrate(dsn)
     assert pgq(dsn, "job", "1").out.endswith("\nearlier error\n    boom\n")

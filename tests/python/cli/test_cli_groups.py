@@ -104,11 +104,3 @@ def test_group_limits_of_a_queue(database):
     reset = ("--reset", "group-rate-interval", "--reset", "group-limit")
     pgq(database, "alter", "new", "--group-rate-limit", "unlimited", *reset)
     assert settings() == [1, None, None]
-
-
-@pytest.mark.parametrize("release", ["0002"])
-def test_release_0002_names_the_release_that_is_needed(old_database):
-    pgq(old_database, "create", "q", "--group-limit", "2")
-    for command in ("list", "pause q k", "resume q k", "set-limits q k --rate-limit 1"):
-        assert "0003" in pgq(old_database, "groups", *command.split(), fails=True).err, command
-    assert pgq_json(old_database, "queues")[0]["group_limit"] == 2

@@ -306,7 +306,7 @@ def test_top_refreshes_until_interrupted(database, client):
 
 
 def test_top_survives_a_connection_failure(monkeypatch):
-    before = [stats.Stats("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True)]
+    before = [stats.Stats("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True, None, 0, 0, 0)]
 
     def fail(error):
         def raise_it(*_, **__):

@@ -159,17 +159,6 @@ def test_the_control_capability(database, client, role, operator, form, observer
     assert (live(client), len(operator.questions)) == ([2], observer)
 
 
-@pytest.mark.parametrize("release", ["0005", "0006"])
-@pytest.mark.parametrize("form", ["1 2 3", "q", "--newer-than 1h", "--letters dlq"])
-def test_earlier_schemas(old_database, operator, release, form):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        kill_three(client, form)
-        operator.answers = [True]
-        pgq(old_database, "redrive", *form.split())
-        assert (len(live(client)), len(operator.questions)) == (3, release >= "0006")
-
-
 @pytest.mark.parametrize(("answer", "code", "jobs"), [(b"\n", 1, []), (b"y\n", 0, [1, 2, 3])])
 def test_on_a_terminal(database, client, answer, code, jobs):
     kill_three(client)
@@ -210,16 +199,6 @@ def test_a_large_preview_runs_in_batches(database, client, operator, dry_runs, m
     count, verb = FORMS[form], "Replay" if "--letters" in form else "Redrive"
     assert operator.questions == [f"{RISK} 1 of these jobs has one. {verb} {count} jobs?"]
     assert (live(client), max(dry_runs)) == ([1, 2, 3][:count], 1)
-
-
-@pytest.mark.parametrize("form", ["q", "--letters dlq"])
-@pytest.mark.parametrize("release", ["0005"])
-def test_no_preview_on_a_schema_without_follow_up_records(old_database, operator, dry_runs, form):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        kill_three(client, form)
-        pgq(old_database, "redrive", *form.split())
-        assert (len(live(client)), dry_runs) == (3, [])
 
 
 @pytest.mark.parametrize("form", ["q", "--letters dlq"])

@@ -4,8 +4,6 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.cli._commands import listing
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 
@@ -80,17 +78,3 @@ def test_acting_on_a_group(database, command, outcome):
     assert pgq_json(*words, "--state", "retrying", "--error-pattern", r"bell \u0007") == {
         outcome: 1
     }
-
-
-@pytest.mark.parametrize("release", ["0003"])
-def test_an_older_schema_has_no_substates(old_database):
-    dsn = old_database
-    with Client(dsn) as client:
-        client.create_queue("mails")
-        fail(client, "boom")
-    assert [pgq_json(dsn, "stats")[0][key] for key in KEYS] == [None] * 3
-    assert pgq_json(dsn, "jobs")[0]["substate"] is None
-    assert "pgq migrate" in pgq(dsn, "jobs", "--by-error", fails=True).err
-    assert "state" in pgq(dsn, "jobs", "--state", "retrying", fails=True).err
-    _install.migrate(dsn)
-    assert pgq_json(dsn, "stats")[0]["retrying"] == 1

@@ -101,11 +101,6 @@ def test_run_fails_if_another_job_prevents_it(option, reason, database, client):
     assert (result.code, result.out) == (1, f'schedule "s" enqueued nothing: {reason}\n')
 
 
-@pytest.mark.parametrize("release", ["0002"])
-def test_run_names_the_release_that_it_needs(old_database):
-    assert "0003" in pgq(old_database, "schedules", "run", "s", fails=True).err
-
-
 def test_errors(database, client):
     result = pgq(database, "schedules", "next", "x", fails=True)
     assert (result.code, result.err) == (

@@ -130,14 +130,6 @@ def test_a_locked_tree_behind_an_orphan_fails_the_redrive(database, client):
     assert f"(locked by another transaction): {child}\n" in result.err
 
 
-@pytest.mark.parametrize("release", ["0001", "0002"])
-def test_skipped_jobs_on_earlier_releases(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q", max_attempts=1)
-        (orphan,) = orphans(client, 1)
-    assert f"(parent ended): {orphan}" in pgq(old_database, "redrive", "-q", "q").err
-
-
 def test_locked_jobs_and_claimed_letters_are_named(database, client):
     locked = kill(client)
     with psycopg.connect(database) as other:

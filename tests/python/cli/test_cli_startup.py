@@ -38,7 +38,7 @@ def test_the_names_of_the_worker_are_listed_before_they_are_imported():
     result = python(
         "import sys, pgq_sql\n"
         "print(set(pgq_sql.__all__) <= set(dir(pgq_sql)), 'pgq_sql.worker' in sys.modules)\n"
-        "print(pgq_sql.worker.Worker.__name__)\n"
+        "print(pgq_sql.Worker.__name__)\n"
         "from pgq_sql import *\n"
         "print(AsyncWorker.__name__)"
     )

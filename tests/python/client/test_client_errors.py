@@ -85,8 +85,7 @@ class TestErrors:
                 assert caught.value.hint == MIGRATE
 
     @pytest.mark.parametrize(
-        ("release", "hint"),
-        [("0000", MIGRATE), ("9999", "Upgrade the package pgq_sql.")],
+        ("release", "hint"), [("0000", "Upgrade the schema"), ("9999", "Upgrade the package")]
     )
     def test_other_release(self, client, conn, release, hint):
         body = f"'begin return ''{release}''; end'"
@@ -99,7 +98,7 @@ class TestErrors:
         )
         with pytest.raises(pgq_sql.VersionMismatch, match=release) as caught:
             client.check()
-        assert caught.value.hint == hint
+        assert caught.value.hint.startswith(hint)
         assert caught.value.sqlstate == "JQ006"
 
     def test_closed_client_rejects_every_call(self, client, conn):

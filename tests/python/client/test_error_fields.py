@@ -9,29 +9,23 @@ from pgq_sql import Client, PgqError, QueueNotFound
 from pgq_sql._sql_interface._error_fields import read_fields
 from pgq_sql.errors import _fields_of, from_database
 from support.client.drivers import DRIVERS
-from support.install.upgrade import installed
 
 SETUP = "select pgq_sql.create_queue('mails')"
 BATCH = "enqueue_many('mails', '{1,2}', "
 CALLS = {
     "enqueue('absent')": {"queue": "absent"},
     """enqueue('mails', options => '{"on_failure": {"queue": "absent"}}')""": {"queue": "absent"},
-    """enqueue('mails', options => '{"items": []}')""": {"misplaced_option": "items"},
     """enqueue('mails', options => '{"misspelled": 1}')""": {},
     "enqueue('mails', group_key => '')": {},
-    """enqueue_tree('{"queue": "mails", "suspended": true}')""": {"misplaced_option": "suspended"},
     BATCH + "delays => '{0,-1 s}')": {"item": "2"},
     BATCH + """group_keys => '{a,""}')""": {"item": "2"},
     BATCH + """dedup_keys => '{a,""}')""": {"item": "2"},
-    BATCH + """options => '{"items": [null, {"group_order": "fifo"}]}')""": {
-        "item": "2",
-        "misplaced_option": "group_order",
-    },
+    BATCH + """options => '{"items": [null, {"group_order": "fifo"}]}')""": {"item": "2"},
 }
 
 
 def facts(fields):
-    names = ("constraint", "queue", "misplaced_option", "item", "shard")
+    names = ("constraint", "queue", "item", "shard")
     return {name: value for name in names if (value := getattr(fields, name))}
 
 
@@ -45,14 +39,6 @@ def test_the_schema_sets_the_fields(database, conn):
     conn.execute(SETUP)
     for call, expected in CALLS.items():
         assert facts(read_fields(error_of(database, call))) == expected, call
-
-
-def test_the_text_of_an_earlier_schema_yields_the_same_facts(server):
-    with installed(server, "0006", SETUP) as name:
-        for call, expected in CALLS.items():
-            error = error_of(server.dsn(name, server.owner), call)
-            assert facts(read_fields(error)) == {}, call
-            assert facts(_fields_of(error)) == expected, call
 
 
 def test_the_text_from_a_router_yields_the_same_facts(cluster):
@@ -76,7 +62,7 @@ def test_a_router_sets_the_unreachable_shard(cluster):
     ("queue", "options", "expected"),
     [
         ("absent", {}, {"queue": "absent"}),
-        ("q", {"items": [{"group_order": "x"}]}, {"item": "1", "misplaced_option": "group_order"}),
+        ("q", {"items": [{"group_order": "x"}]}, {"item": "1"}),
     ],
 )
 def test_every_driver_provides_the_fields(shared_database, driver, queue, options, expected):

@@ -4,8 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from pgq_sql import UNLIMITED, Client, GroupSettings, UnknownOption, VersionMismatch, router
-from pgq_sql._schema._install import migrate
+from pgq_sql import UNLIMITED, Client, GroupSettings
 from pgq_sql.tasks import Tasks
 
 MINUTE = timedelta(minutes=1)
@@ -62,32 +61,3 @@ def test_order_and_backlog_are_declared_reset_and_altered(client, conn, settings
     assert stored() == {}
     assert client.alter_queue("declared", **settings)
     assert stored() == ORDER_AND_BACKLOG
-
-
-def check_release_0002(client, queue):
-    for method in (client.pause_group, client.resume_group, client.set_group_limits):
-        with pytest.raises(VersionMismatch, match="requires schema release 0003"):
-            method(queue, "a")
-    with pytest.raises(VersionMismatch, match="requires schema release 0003"):
-        client.group_settings()
-    with pytest.raises(UnknownOption) as raised:
-        client.alter_queue(queue, **RATE)
-    assert "requires schema release 0003" in raised.value.hint
-
-
-def test_release_0002(client, database):
-    migrate(database, to="0002", downgrade=True)
-    check_release_0002(client, "q")
-
-
-@pytest.mark.slow
-def test_router_whose_shards_have_release_0002(cluster, router_server):
-    with Client(cluster.dsn) as client, router_server.database() as name:
-        client.create_queue("limited")
-        for dsn in cluster.shards:
-            migrate(dsn, to="0002", downgrade=True)
-        check_release_0002(client, "limited")
-        router.install(older := router_server.dsn(name), cluster.shards[0])
-        with Client(older) as client_of_older:
-            client_of_older.create_queue("limited")
-            check_release_0002(client_of_older, "limited")

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import UNLIMITED, Client, InvalidArgument, QueueNotFound
+from pgq_sql import UNLIMITED, InvalidArgument, QueueNotFound
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 from support.schema.cost import buffers
@@ -156,12 +156,3 @@ def test_the_command_and_the_page_show_keys_as_text(database, client):
     assert "Group paused" in page
     assert "<i>" not in page
     assert "\x1b" not in page + printed
-
-
-@pytest.mark.parametrize("release", ["0003"])
-def test_release_0003_has_no_list(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        add(client, ["k"])
-    assert "Largest groups" not in queue_page(old_database)
-    assert "0004" in pgq(old_database, "groups", "largest", "q", fails=True).err

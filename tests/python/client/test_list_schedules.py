@@ -7,7 +7,6 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client, NotAllowed
-from pgq_sql._schema._install import migrate
 
 HOUR = timedelta(hours=1)
 SETTINGS = {"every": HOUR, "payload": {"a": [1]}, "retry_jitter": (0.5, 1.5), "overlap": "skip"}
@@ -29,11 +28,6 @@ def test_rows_have_the_columns_of_the_view(client, conn):
     check_listing(client)
     columns = conn.execute("select * from pgq_sql.schedules").description
     assert list(asdict(client.list_schedules()[0])) == [*(one.name for one in columns), "options"]
-
-
-def test_first_release(client, database):
-    migrate(database, to="0001", downgrade=True)
-    check_listing(client)
 
 
 def test_router_lists_all_shards(cluster):

@@ -1,7 +1,6 @@
 """Each option of `_option_keys()` is in all the places that cannot be derived from it."""
 
 import inspect
-import re
 from pathlib import Path
 
 import pytest
@@ -110,14 +109,3 @@ def test_value_is_checked(shared_client, name):
     except InvalidArgument as invalid:
         error = str(invalid)
     assert name in error, f"check {name} in _apply_job_options or _check_job_option"
-
-
-def test_each_option_states_the_release_that_added_it():
-    # Up to release 0005, the first two functions list the names themselves.
-    lists = r"replace function _(?:job_option_names|queue_option_names|option_keys)\([^;]*"
-    first = {"items": "0002"}  # which was in neither list
-    for path in sorted(ROOT.glob("migrations/releases/*/*.sql")):
-        for word in re.findall(r"\w+", " ".join(re.findall(lists, path.read_text()))):
-            first.setdefault(word, path.parent.name)
-    for name, option in OPTIONS.items():
-        assert option.release == first[name], f"correct the release of {name} in _option_keys"

@@ -70,7 +70,7 @@ def test_the_scenarios_use_every_outcome():
         for name, value in inspect.getmembers(worker, inspect.isclass)
         if issubclass(value, BaseException)
     }
-    not_outcomes = {"Closed", "InvalidArgument", "NoResponse", "TaskExit"}
+    not_outcomes = {"NoResponse", "TaskExit"}
     assert_used(exceptions - not_outcomes, r"(?:raise|except) (\w+)")
 
 

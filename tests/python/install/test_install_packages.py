@@ -232,7 +232,6 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
             (lent / top).symlink_to(Path(str(found.locate_file(top))))
     alone = Environment(tmp_path, packages.of("wheel"), lent=[str(lent)])
     unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
-    assert "pgq_sql.demo" in unimportable
     # The test helpers import these only for a connection of that library.
     adapters = {
         f"pgq_sql.testing._transactions.{name}"

@@ -27,7 +27,6 @@ DEFINITIONS = {
 LOOP = (
     "_worker",
     "_core",
-    "_earlier_schemas",
     "_runners",
     "_services",
     "_host",

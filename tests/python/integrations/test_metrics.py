@@ -145,15 +145,11 @@ class TestQueues:
         assert len([name for name in samples if "paused" in name]) == 21
         assert send.call_count == 4  # the others read the stalls and crashes, and ask for shards
 
-    def test_observer_role_can_scrape(self, as_role, conn):
+    def test_observer_role_can_scrape(self, as_role):
         observer = as_role("observer").info
         dsn = make_conninfo(observer.dsn, password=observer.password)
         with Client(dsn) as client:
             assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
-            # A role can have only the privileges that an earlier release needed.
-            for name in "crashing_jobs", "stall_metrics", "queue_metrics", "count_dead_letters":
-                conn.execute(f"revoke all on routine pgq_sql.{name} from {observer.user}")
-                assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
 
     def test_missing_capability(self, as_role, client, caplog):
         caplog.set_level(logging.INFO, "pgq_sql")

@@ -10,10 +10,8 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidState, JobMoved, ResultNotKept, router
-from pgq_sql._schema._install import migrate
 from pgq_sql.router._move import _Move
 from pgq_sql.router._move_shard import MoveShard
-from pgq_sql.router._move_shard_0002 import MoveShard0002
 from support.commands.cli import pgq, pgq_json
 from support.fixtures import dbname_of
 
@@ -88,14 +86,7 @@ def change_of_route(cluster):
     return lambda conn: conn.info.dbname == name and conn.execute(routed).rowcount
 
 
-def downgrade(cluster, *shards):
-    for shard in shards:
-        migrate(cluster.shards[shard], to="0002", downgrade=True)
-
-
-@pytest.mark.parametrize("older", [(), pytest.param((1, 2), marks=pytest.mark.slow)])
-def test_recovery_after_a_kill_before_each_commit(cluster, older):
-    downgrade(cluster, *older)
+def test_recovery_after_a_kill_before_each_commit(cluster):
     fill(cluster)
     home, outcomes = 1, set()
     for number in count():
@@ -118,10 +109,7 @@ def test_recovery_after_a_kill_before_each_commit(cluster, older):
     assert router.recover(cluster.dsn) == []
 
 
-@pytest.mark.parametrize("older", [(), (1,)])
-@pytest.mark.sample(2)
-def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster, older):
-    downgrade(cluster, *older)
+def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster):
     fill(cluster)
     with killed_at(deletion_on(cluster, 1)), pytest.raises(Killed):
         router.move(cluster.dsn, QUEUES, 2)
@@ -135,12 +123,8 @@ def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster, older):
     assert (state(cluster, 1)[:4], state(cluster, 2)) == (COMPLETE[:4], EMPTY)
 
 
-@pytest.mark.parametrize(
-    ("stale", "older"),
-    [(1, ()), *(pytest.param(*case, marks=pytest.mark.slow) for case in [(2, ()), (1, (1,))])],
-)
-def test_recovery_keeps_jobs_that_reused_an_id_on_the_stale_shard(cluster, stale, older):
-    downgrade(cluster, *older)
+@pytest.mark.parametrize("stale", [1, pytest.param(2, marks=pytest.mark.slow)])
+def test_recovery_keeps_jobs_that_reused_an_id_on_the_stale_shard(cluster, stale):
     cluster.place("q", 1, keep_done=DAY)
     debounce = {"dedup_key": "d", "dedup_mode": "debounce", "dedup_for": DAY}
     with Client(cluster.shards[1]) as old:
@@ -176,7 +160,7 @@ def test_recovery_keeps_a_job_that_was_signalled_on_the_stale_shard(cluster):
         assert [step.name for step in old.get_steps(ids[0])] == ["before", "after"]
 
 
-def test_both_releases_compute_the_same_digests(conn):
+def test_the_digest_of_a_job_does_not_change_when_it_dies(conn):
     conn.execute(
         """set search_path = pgq_sql; select create_queue('q');
         select enqueue('q', '1', dedup_key => k, headers => '{"h": 1}')
@@ -186,8 +170,7 @@ def test_both_releases_compute_the_same_digests(conn):
     before = sorted(MoveShard(conn, None).lock([1]))
     conn.execute("select dead_letter_job(1)")
     assert len(set(before)) == 3
-    for shard in (MoveShard, MoveShard0002):
-        assert sorted(shard(conn, None).lock([1])) == before
+    assert sorted(MoveShard(conn, None).lock([1])) == before
 
 
 def test_doctor_advises_only_recovery_after_a_kill(cluster, router_server, server):
@@ -243,19 +226,6 @@ def test_lost_connection_undoes_the_move_or_names_the_command(cluster, monkeypat
         {"queues": QUEUES, "shard": 1, "finished": False, "dead_jobs": 0}
     ]
     assert (state(cluster, 1), state(cluster, 2)[1]) == (COMPLETE, [False])
-
-
-@pytest.mark.slow
-def test_expired_lease_uses_its_attempt_to_and_from_release_0002(cluster):
-    downgrade(cluster, 1)
-    cluster.place("q", 1, max_attempts=1)
-    for source, target in ((1, 2), (2, 1)):
-        with Client(cluster.shards[source]) as old, Client(cluster.shards[target]) as new:
-            old.enqueue("q")
-            assert old.claim("q", "w", visibility_timeout=timedelta(milliseconds=1))
-            router.move(cluster.dsn, ["q"], target)
-            assert new.claim("q", "w") == []
-    assert len(state(cluster, 1)[4]) == 2
 
 
 def set_timeouts(cluster, value):

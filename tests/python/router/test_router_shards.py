@@ -1,6 +1,5 @@
 """Calls that involve several shards, or a shard that is down."""
 
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
@@ -8,7 +7,6 @@ import pytest
 
 from pgq_sql import Client, router
 from support.commands.cli import pgq
-from support.install.releases import installation
 from support.postgres.cluster import routed_cluster
 from support.postgres.servers import wait_for_lock
 
@@ -200,21 +198,3 @@ def test_the_search_of_change_jobs_pauses_on_each_shard(cluster, routed, id_rang
             if (cursor := batch[0].next_cursor) is None:
                 break
     assert seen == rare
-
-
-@pytest.mark.before_release
-def test_change_jobs_on_a_router_that_an_earlier_package_generated(cluster, routed):
-    """Such a router reports the release of its shards, but ends a `+` cursor after one shard."""
-    jobs = column(routed, "job_id from enqueue('a')") + column(routed, "job_id from enqueue('c')")
-    (release,) = column(routed, "schema_version()")
-    upgrade = [installation("0.11").scripts / "pgq", "router", "upgrade", "--dsn", cluster.dsn]
-    try:
-        subprocess.run(upgrade, check=True)
-        with Client(cluster.dsn) as client:
-            assert client.schema_version() == release
-            (first,) = client.change_jobs("cancel", {"state": "ready"})
-            assert first.next_cursor is not None
-            (second,) = client.change_jobs("cancel", {"state": "ready"}, cursor=first.next_cursor)
-        assert [first.job_id, second.job_id] == jobs
-    finally:
-        router.upgrade(cluster.dsn)

@@ -5,7 +5,6 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidState, QueueNotFound, router
-from pgq_sql._schema._install import migrate
 from support.postgres.cluster import new_shard
 
 
@@ -85,24 +84,6 @@ def test_the_hint_repairs_the_subscriptions(cluster, front):
     assert not {"outdated subscriptions", "installation record missing"} & {
         each.finding for each in front.doctor()
     }
-
-
-@pytest.mark.slow
-def test_router_of_release_0002_warns_and_still_publishes(cluster, front, router_server):
-    for dsn in cluster.shards:
-        migrate(dsn, to="0002", downgrade=True)
-    with router_server.database() as name:
-        older, warnings = router_server.dsn(name), []
-        router.install(older, cluster.shards[0])
-        router.add_shard(older, cluster.shards[1])
-        with Client(older) as client:
-            client.subscribe(pattern="t", queue="b")
-            router.move(older, ["a"], 1, warn=warnings.append)
-            assert ["pgq router upgrade" in each for each in warnings] == [True]
-            for dsn in cluster.shards:
-                migrate(dsn)
-            router.upgrade(cluster.dsn)
-            assert (publish_on(cluster.shards[0]), client.publish("t")) == (None, 2)
 
 
 def test_added_shard_with_its_own_application_name(cluster, front, server, template):

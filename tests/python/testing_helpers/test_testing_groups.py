@@ -5,7 +5,6 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import PauseGroup
-from pgq_sql._schema._install import migrate
 from pgq_sql.testing import drain
 
 HOUR = timedelta(hours=1)
@@ -53,9 +52,3 @@ def test_rates_and_pauses_without_an_end_are_not_skipped(client, payloads, group
     enqueue(client, "a1 a2 a3 a4 b1 b2")
     enqueue(client, "c1", delay=5 * HOUR)
     assert payloads(with_scheduled=True) == "a1 a2 c1"
-
-
-def test_release_0002(client, database, payloads):
-    migrate(database, to="0002", downgrade=True)
-    enqueue(client, "a1 a2")
-    assert payloads(pausing_once(HOUR), with_scheduled=True) == "a1 a1 a2"

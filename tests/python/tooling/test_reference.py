@@ -9,9 +9,7 @@ from psycopg import sql
 import build_reference
 import build_sql_interface
 from function_comment import Comment, CommentError, parse
-from pgq_sql._sql_interface._catalog import FUNCTIONS
 from support.pages import STATEMENT, run_statement
-from support.postgres.servers import ROOT
 
 RESET = """
 select 'select pg_advisory_unlock_all(), ' || string_agg(
@@ -42,13 +40,6 @@ Example:
 
 def test_reference_is_fresh(conn):
     assert build_reference.stored() == build_reference.render(conn), "run make reference"
-
-
-def test_each_function_has_its_release():
-    text = "".join(page.read_text("utf-8") for page in ROOT.glob("docs/reference/sql/*.md"))
-    entries = re.findall(r"(?ms)^### (\w+)$.*?^\* Capabilities: .*?\n(?:\* Since: (\d+))?", text)
-    shown = {name: release or "0001" for name, release in entries}
-    assert shown == {name: one.release for name, one in FUNCTIONS.items()}, "run make reference"
 
 
 def test_python_description_is_fresh(conn):

@@ -205,26 +205,6 @@ def test_tasks_accept_every_option_of_enqueue():
     assert JobOptions.__annotations__.keys() == names
 
 
-@pytest.mark.parametrize("release", ["0001"])
-def test_schema_0001_runs_tasks_but_has_no_results(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        tasks = Tasks(client)
-        task = echo(tasks, int | None)
-        tasks.schedule(task.prepare(0), cron="0 0 29 2 *")
-        job = task.enqueue(1)
-        task.enqueue_many([task.prepare(None)])
-        assert_enqueued(client, task=task, n=2)
-        assert tasks.worker().run(until_idle=True).acked == 2
-        for call in (
-            job.result,
-            lambda: task.using(keep_done=MINUTE).enqueue(1),
-            lambda: client.claim_delay_ms("q"),
-        ):
-            with pytest.raises(PgqError, match=r'release 0002|option "keep_done"'):
-                call()
-
-
 def test_a_wrong_result_fails_the_job(client, tasks):
     @tasks.task(queue="q", keep_done=MINUTE)
     def wrong() -> int:

@@ -10,7 +10,6 @@ from starlette.authentication import SimpleUser
 from starlette.routing import Route
 from starlette.testclient import TestClient
 
-from pgq_sql import Client
 from pgq_sql.web import create_app
 from pgq_sql.web._routes import ACTIONS, ROUTES
 from support.integrations.web import submit
@@ -183,15 +182,6 @@ def test_a_copy_needs_the_producer_capability(client, role):
         assert "1 job enqueued" in submit(web, web.get("/jobs/1/copy"), "Enqueue a copy").text
 
 
-def test_the_queue_page_needs_no_privilege_of_release_0003(client, conn, role):
-    dsn = role()
-    user = conninfo_to_dict(dsn)["user"]
-    client.grant_access(user, "observer")
-    conn.execute(f"revoke all on function pgq_sql.retry_window from {user}")
-    with opened(dsn) as web:
-        assert web.get("/queue?name=q").status_code == 200
-
-
 def test_limits_change_only_where_the_user_edited_them(web, client, conn):
     def save(**fields):
         return web.post("/queue/limits?name=q", data=shown | fields)
@@ -222,20 +212,6 @@ def test_run_a_schedule(web, client, conn):
     client.schedule("keyed", "q", cron="0 0 29 2 *", dedup_key="k")
     client.pause_schedule("keyed")
     assert [client.run_schedule("keyed").outcome for _ in range(2)] == ["inserted", "existing"]
-
-
-@pytest.mark.parametrize("release", ["0002"])
-def test_release_0002_is_offered_only_what_it_can_do(old_database):
-    with Client(old_database) as client, opened(old_database) as web:
-        client.create_queue("q")
-        client.enqueue("q", parent_id=client.enqueue("q").job_id)
-        client.schedule("s", "q", cron="0 0 29 2 *")
-        assert "Select job" not in web.get("/jobs").raise_for_status().text
-        assert "Run now" not in web.get("/schedules").raise_for_status().text
-        assert "requires schema release 0003" in web.get("/schedules/run?name=s").text
-        submit(web, web.get("/jobs/2/copy"), "Enqueue a copy")
-        submit(web, web.get("/jobs/2/cancel-tree"), "Cancel 2 jobs")
-        assert remaining(client) == [3]
 
 
 def named(user):

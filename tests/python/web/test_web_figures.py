@@ -6,9 +6,7 @@ from datetime import timedelta
 import psycopg
 import pytest
 from playwright.sync_api import expect
-from starlette.testclient import TestClient
 
-from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
 from support.commands.cli import pgq, pgq_json
 from support.pages import set_clock
@@ -206,19 +204,3 @@ def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):
     assert groups == {f"refused: {{'{text}': #}}": count for text, count in expected.items()}
     for text, count in (expected | {"ann@example.com": 1}).items():
         assert client.count_matching({"error_pattern": f"refused: {{'{text}': #}}"}) == count
-
-
-@pytest.mark.parametrize("release", ["0004"])
-def test_counts_are_bounded_without_estimates(old_database):
-    with psycopg.connect(old_database, autocommit=True) as conn:
-        conn.execute("select pgq_sql.create_queue('q'), pgq_sql.create_queue('small')")
-        add(conn, "q", 6000, "send")
-        add(conn, "small", 3, "send")
-    with TestClient(create_app(old_database, auth=lambda _: True)) as web:
-        for path in ("/", "/queues", "/tasks", "/jobs?queue=q", "/jobs?task=send"):
-            page = web.get(path).text
-            assert "1,000+" in page or "task=" in path, path
-            assert not re.search(r"6,00\d|~[1-9]", page), path
-        small = web.get("/jobs?queue=small&task=send").text
-        assert not re.findall(r"[ >][\d,]+\+.{30}|~\d.{30}", small)
-    assert [row["ready"] for row in pgq_json(old_database, "stats")] == [6000, 3]

@@ -7,7 +7,6 @@ import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql import Client
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 
@@ -111,13 +110,6 @@ def test_a_payload_does_not_link_to_an_unrelated_job(client, database):
     assert note(database, job_id, "origin", hidden=True) is None
     for failure in ({"job_id": 1}, "x", *(FAILURE | {"job_id": v} for v in ("<b>", 10**30, 1.5))):
         assert note(database, client.enqueue("q", {"failure": failure}).job_id, "origin") is None
-
-
-def test_an_earlier_schema_shows_no_links(client, database):
-    die(client)
-    _install.migrate(database, to="0005", downgrade=True)
-    assert note(database, 1, "follow-up") is note(database, 2, "origin") is None
-    assert "follow_up_of" not in pgq(database, "job", "2").out
 
 
 def test_the_links_work_through_a_router(cluster):

@@ -9,7 +9,7 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 from starlette.testclient import TestClient
 
-from pgq_sql import UNLIMITED, Client
+from pgq_sql import UNLIMITED
 from pgq_sql.web import create_app
 from pgq_sql.web._groups._groups import LISTED
 from support.integrations.web import submit
@@ -117,7 +117,7 @@ def test_wrong_names(web, client):
         assert web.get(f"/group?{query}").status_code == 400, query
 
 
-def test_an_observer_sees_groups_but_no_controls(client, conn, role):
+def test_an_observer_sees_groups_but_no_controls(client, role):
     block(client, KEY)
     client.pause_group("q", KEY)
     dsn = role()
@@ -128,23 +128,6 @@ def test_an_observer_sees_groups_but_no_controls(client, conn, role):
             page = web.get(path).text
             assert "until resumed" in page, path
             assert "/group/" not in page, path
-        conn.execute(f"revoke all on pgq_sql.group_settings from {user}")
-        assert "badge blocked" in web.get("/queue?name=q").text
-
-
-@pytest.mark.parametrize("release", ["0002"])
-def test_release_0002_can_only_unblock(old_database):
-    with Client(old_database) as client, opened(old_database) as web:
-        client.create_queue("q")
-        block(client, KEY)
-        for path in ("/queue?name=q", f"/group?{GROUP}", "/jobs/2"):
-            assert re.findall(r"/group/([\w-]+)", web.get(path).text) == ["unblock"], path
-        assert "group_rate_limit" not in web.get("/queue/limits?name=q").text
-        assert "were changed" in form(web, "/queue/limits?name=q")(group_limit="2").text
-        question = web.get(f"/group/unblock?{GROUP}")
-        assert "was unblocked" in submit(web, question, "Unblock group").text
-        assert "is not blocked" in web.get(f"/group/unblock?{GROUP}").text
-        assert len(client.claim("q", "w")) == 1
 
 
 def test_the_same_form_pauses_a_queue_for_a_time(web, client):

@@ -7,7 +7,6 @@ import pytest
 from psycopg.errors import QueryCanceled
 from starlette.testclient import TestClient
 
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
 from pgq_sql.web._jobs import _alternatives
@@ -170,12 +169,6 @@ def test_offers_do_not_depend_on_hidden_values(database, client):
         client.enqueue("q", payload, headers={"task": "greet"}, external_id=TASK_ID)
         assert [web.get("/jobs", params={"q": text}).text for text in texts] == before
         assert offered_jobs(web, TASK_ID) == {f'"{TASK_ID}" as an external id': "5"}
-
-
-def test_an_earlier_schema_offers_the_keys_that_it_has(web, client, database):
-    client.enqueue("q", external_id=TASK_ID)
-    _install.migrate(database, to="0005", downgrade=True)
-    assert offered_jobs(web, TASK_ID) == {f'"{TASK_ID}" as an external id': "5"}
 
 
 @pytest.mark.parametrize(

@@ -2,11 +2,8 @@
 
 import re
 
-import pytest
-from psycopg.conninfo import conninfo_to_dict
 from starlette.testclient import TestClient
 
-from pgq_sql import Client
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 
@@ -72,20 +69,3 @@ def test_long_state(database, client):
 def test_job_without_retry_state(database, client):
     retry(client)
     assert_no_retry_state(database)
-
-
-def test_role_without_the_function(client, conn, role):
-    retry(client, "down")
-    user = conninfo_to_dict(dsn := role())["user"]
-    conn.execute("select pgq_sql.grant_access(%s, 'observer')", [user])
-    assert counts(job_page(dsn)) == ["1", "1"]
-    conn.execute(f"revoke execute on function pgq_sql.get_retry_state from {user}")
-    assert_no_retry_state(dsn)
-
-
-@pytest.mark.parametrize("release", ["0002", "0006"])
-def test_earlier_schema(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        client.enqueue("q")
-    assert_no_retry_state(old_database)

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import Client, InvalidArgument, UnknownOption
+from pgq_sql import InvalidArgument, UnknownOption
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
 from support.integrations.web import all_pages, submit
@@ -49,18 +49,6 @@ def test_find_similar_selects_exactly_the_jobs_of_its_row(web, client):
     discard = re.search(r'href="(/matching/discard.*?)"', web.get(links[0]).text)[1]
     submit(web, web.get(html.unescape(discard)), "Discard 2 jobs")
     assert all_pages(web, "/jobs") == [6, 5, 4, 3]
-
-
-@pytest.mark.parametrize("release", ["0002"])
-def test_release_0002_lists_the_oldest_first_and_offers_no_inexact_selection(old_database):
-    app = create_app(old_database, auth=lambda _: True)
-    with Client(old_database) as client, TestClient(app) as web:
-        client.create_queue("q")
-        ids = [kill(client, "broken") for _ in range(2)]
-        assert all_pages(web, "/jobs") == ids
-        assert "Find similar" not in web.get("/dead").raise_for_status().text
-        for path in ("/jobs", "/matching/discard"):
-            assert web.get(f"{path}?queue=q&error_pattern=broken").status_code == 400
 
 
 def test_descending_pages_are_the_reverse_of_ascending_ones(client, conn):

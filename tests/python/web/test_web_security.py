@@ -16,7 +16,6 @@ from starlette.exceptions import HTTPException
 from starlette.responses import RedirectResponse
 from starlette.testclient import TestClient
 
-from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._access._security import loopback_auth
 from pgq_sql.web._routes import ROUTES
@@ -207,16 +206,3 @@ def test_blocked_queries_leave_threads_for_the_host_application(database, conn):
 
     with closing(create_app(database, auth=lambda _: True, statement_timeout=60)) as app:
         asyncio.run(browse(app))
-
-
-@pytest.mark.slow
-def test_old_schema_asks_for_a_migration(empty_database):
-    schema = "My jobs"
-    with opened(empty_database, schema=schema) as http:
-        assert "pgq migrate" in http.get("/").text
-        _install.migrate(empty_database, schema=schema, to="0001")
-        response = http.get("/")
-        assert response.status_code == 503
-        assert "requires schema release 0002" in response.text
-        _install.migrate(empty_database, schema=schema)
-        assert http.get("/").status_code == 200

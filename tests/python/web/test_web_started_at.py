@@ -27,8 +27,6 @@ def test_only_a_claim_after_the_upgrade_has_a_start(old_database):
         client.enqueue("q")
         (old,) = client.claim("q", "w")
         client.heartbeat(old.job_id, old.token)
-        assert shown(old.job_id) is None
-
         _install.migrate(old_database)
         assert shown(old.job_id) is None
         client.enqueue("q")

@@ -5,7 +5,6 @@ from datetime import timedelta
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import Client
 from pgq_sql.web import create_app
 from support.commands.cli import assert_usage_error, pgq, pgq_json
 from support.integrations.web import submit
@@ -109,16 +108,3 @@ def test_the_page_reopens_a_step(database, client, job):
         for name in ("", "x" * 201, "%00"):
             form = {"csrf_token": web.cookies["pgq_csrf"]}
             assert web.post(f"/jobs/1/reopen?name={name}", data=form).status_code == 400, name
-
-
-@pytest.mark.parametrize("release", ["0003", "0004"])
-def test_older_releases_show_steps_without_failures(old_database, release):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        client.enqueue("q")
-        client.signal(1, "paid")
-    with opened(old_database) as web:
-        assert "<b>paid</b>" in web.get("/jobs/1").text
-        assert "requires schema release 0005" in web.get(REOPEN).text
-    assert pgq_json(old_database, "job", "1")["step_failures"] == []
-    assert "pgq migrate" in pgq(old_database, "reopen", "1", "ship", fails=True).err

@@ -5,9 +5,7 @@ from datetime import timedelta
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import Client
 from pgq_sql.web import create_app
-from support.commands.cli import pgq, pgq_json
 
 SIGNAL = "/jobs/1/signal?name=approved"
 
@@ -85,18 +83,6 @@ def test_the_page_is_bounded_and_keeps_the_wait(web, conn):
     assert len(page) < 200_000
     rejected = send(web, "1")
     assert (rejected.status_code, "too many signals" in rejected.text) == (409, True)
-
-
-@pytest.mark.parametrize("release", ["0002"])
-def test_release_0002_has_no_steps(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        client.enqueue("q")
-    with opened(old_database) as web:
-        assert 'id="steps"' not in web.get("/jobs/1").raise_for_status().text
-        assert "requires schema release 0003" in send(web, "1").text
-    assert pgq_json(old_database, "job", "1")["steps"] == []
-    assert "pgq migrate" in pgq(old_database, "signal", "1", "paid", fails=True).err
 
 
 def test_page_shows_sleeps_and_every_signal_of_a_wait(web, client):

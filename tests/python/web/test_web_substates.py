@@ -8,7 +8,6 @@ import pytest
 from playwright.sync_api import expect
 from starlette.testclient import TestClient
 
-from pgq_sql import Client
 from pgq_sql.web import create_app
 from support.integrations.web import all_pages, submit
 
@@ -91,17 +90,6 @@ def test_the_main_action_of_a_waiting_job_sends_its_signal(page, url, client):
         page.get_by_role("button", name="Send signal").click()
         expect(page.get_by_role("status")).to_have_text(f"The signal was delivered (#{job_id}).")
         assert client.get_job(job_id).state == "ready"
-
-
-@pytest.mark.parametrize("release", ["0003"])
-def test_release_0003_has_no_substates(old_database):
-    app = create_app(old_database, auth=lambda _: True)
-    with Client(old_database) as client, TestClient(app) as web:
-        client.create_queue("q")
-        client.enqueue("q")
-        for path in ("/", "/queue?name=q", "/jobs?q=queue:q", "/jobs/1"):
-            assert "retrying" not in web.get(path).raise_for_status().text.lower(), path
-        assert "pgq migrate" in web.get("/retrying").text
 
 
 @pytest.mark.usefixtures("jobs")

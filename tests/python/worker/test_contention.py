@@ -1,6 +1,5 @@
 """A worker follows wait_advice. Its own poll_interval is too long to start any job."""
 
-import logging
 from datetime import timedelta
 
 import pytest
@@ -8,7 +7,6 @@ import pytest
 from pgq_sql import Worker
 from pgq_sql.worker._core import _contention
 from pgq_sql.worker._core._contention import Contention
-from pgq_sql.worker._core._features import Feature
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine
@@ -17,7 +15,6 @@ from support.worker.workers import (
     WAIT_TIMEOUT,
     Record,
     listening,
-    messages,
     running,
     set_timings,
     wait_until_listening,
@@ -140,31 +137,6 @@ def test_a_new_connection_begins_without_advice(conn, contended):
     conn.execute("select pg_terminate_backend(%s)", [pid])
     wait_until_watched(conn, ALL)
     assert contended._dispatcher._pollers["q"].policy.advised_pause is None
-
-
-def test_the_worker_listens_again_when_a_downgrade_drops_the_function(conn, contended, caplog):
-    conn.execute("drop function pgq_sql.wait_advice")
-    wait_until_watched(conn, ALL)
-    assert Feature.WAIT_ADVICE not in contended._dispatcher._access.features
-    assert messages(caplog.records, logging.WARNING) == []
-
-
-def test_the_worker_asks_after_an_upgrade_without_waiting_for_a_report(client, conn, monkeypatch):
-    set_timings(monkeypatch, first_report=NEVER)
-    monkeypatch.setattr(_contention, "SILENCE", NEVER)
-    inject(conn, redefine("wait_advice", "return query select 10, 20;"))
-    conn.execute("alter function pgq_sql.wait_advice rename to not_installed")
-    client.pause_queue("q")
-
-    def polls_after_a_notification():
-        client.enqueue("q")
-        return scalar(conn, WATCHED) == []
-
-    with running(Worker(client, {"q": Record()}, sweep_interval=None)):
-        wait_until_watched(conn, ["q"])
-        assert not any(polls_after_a_notification() for _ in range(3))
-        conn.execute("alter function pgq_sql.not_installed rename to wait_advice")
-        wait_until(polls_after_a_notification, WAIT_TIMEOUT)
 
 
 def test_only_frequent_notifications_cause_a_call():

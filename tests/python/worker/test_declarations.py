@@ -8,11 +8,9 @@ from datetime import timedelta
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker, testing
-from pgq_sql._schema._install import migrate
+from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker
 from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
-from support.install import upgrade
 from support.postgres.servers import wait_until
 from support.worker.workers import running, set_timings
 
@@ -141,10 +139,10 @@ def test_a_named_application_can_replace_all_its_schedules(start, conn):
     assert stored(conn) == {"b": OLD}
 
 
-def test_schedules_declared_before_the_upgrade_keep_their_service(deploy, database):
-    migrate(database, to="0003", downgrade=True)
-    deploy("ab"), deploy("xy", prune=False)
-    migrate(database)
+def test_schedules_that_were_stored_without_the_prefix_keep_their_service(deploy, monkeypatch):
+    with monkeypatch.context() as before_0004:
+        before_0004.setattr("pgq_sql.worker._services._schedules._DEFAULT_NAME", "")
+        deploy("ab"), deploy("xy", prune=False)
     assert [deploy("x"), deploy("a")] == ["abx", "ax"]
 
 
@@ -276,21 +274,6 @@ def test_declared_schedule_equals_a_direct_call(client):
     assert [row.outcome for row in client.declare_schedules("x", [arguments])] == ["unchanged"]
     with pytest.raises(InvalidArgument, match="name of its own"):
         client.declare_schedules("x", [arguments, arguments])
-
-
-def test_older_schema_has_schedules_queues_and_progress(server, start, caplog):
-    def handler(job):
-        assert job.get_progress() is None
-        assert job.set_progress(1)
-        raise ValueError
-
-    with upgrade.installed(server, "0001") as name, Client(server.dsn(name, server.owner)) as old:
-        start({"a": OLD}, client=old, create_queues=True, prune_schedules=True)
-        assert "prune_schedules has no effect" in caplog.text
-        assert old.unschedule("a")
-        job_id = old.enqueue("q").job_id
-        testing.drain(old, {"q": handler}, limit=1)
-        assert old.get_job(job_id).progress == 1
 
 
 def test_tasks_create_their_queues(client, conn):

@@ -8,19 +8,13 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import (
-    BatchConsumer,
-    DeadLetter,
     InvalidArgument,
     Report,
-    Snooze,
-    VersionMismatch,
     Worker,
 )
 from pgq_sql.testing import drain
 from pgq_sql.worker._core._exchange import Exchange
-from pgq_sql.worker._core._prefetch import Prefetch
 from support.postgres.servers import wait_until
-from support.worker.proxied_worker import Work, running_worker
 from support.worker.workers import SECOND, WAIT_TIMEOUT, Record, messages, running
 
 QUEUE_OPTIONS = {"keep_done": timedelta(days=1), "max_payload": 100, "max_attempts": 2}
@@ -94,37 +88,3 @@ def test_empty_queues_share_a_poll(client, monkeypatch):
         client.enqueue("t1", delay=QUICKLY)
         client.schedule("tick", "t2", every=SECOND)
         wait_until(lambda: {job.queue for job in record.jobs} == {"t1", "t2"}, WAIT_TIMEOUT)
-
-
-class TestSeparateCalls:
-    @pytest.fixture(autouse=True)
-    def without_the_function(self, conn):
-        conn.execute("drop function pgq_sql.settle_and_claim")
-
-    def test_every_outcome(self, client, caplog):
-        results = [1, "x" * 200, ValueError(), DeadLetter(), Snooze(timedelta(days=1))]
-        client.enqueue_many("q", list(range(5)))
-        consumer = BatchConsumer(lambda batch: [results[job.payload] for job in batch])
-        report = Worker(client, {"q": consumer}).run(until_idle=True)
-        assert report == Report(claimed=6, acked=2, retried=1, dead=2, released=1)
-        assert [client.get_job(job_id).result for job_id in (1, 2)] == [1, None]
-        assert "result dropped: too large" in caplog.text
-
-    def test_limits_a_claim_of_unknown_size(self, client, monkeypatch):
-        monkeypatch.setattr(Prefetch, "wanted", lambda *_: 500)
-        client.enqueue_many("q", list(range(150)))
-        record = Record()
-        Worker(client, {"q": record}, concurrency=8).run(until_idle=True)
-        assert max(Counter(job.observed_at for job in record.jobs).values()) <= 108
-
-    def test_resent_ack(self, client, proxy):
-        client.enqueue("q")
-        trap = proxy.trap("ack_many", executed=True)
-        with running_worker("sync", proxy.dsn, Work()) as worker:
-            trap.wait()
-            worker.wait(acked=1)
-        assert worker.report == Report(claimed=1, acked=1)
-
-    def test_rejects_a_pattern(self, client):
-        with pytest.raises(VersionMismatch, match="queue pattern"):
-            Worker(client, {"t.*": Record()}).run()

@@ -18,7 +18,6 @@ from pgq_sql import (
     Report,
     Worker,
 )
-from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
 from pgq_sql.worker._core._exchange import Exchange
 from support.postgres.servers import ROOT, wait_until
@@ -206,15 +205,6 @@ def test_typed_task(client, database, is_async):
     call.using(group_key="a").enqueue()
     report = asyncio.run(run_async()) if is_async else tasks.worker().run(until_idle=True)
     assert (report, paused(client)) == (Report(claimed=1, released=1), ["a"])
-
-
-def test_release_0002_snoozes_the_job(client, conn, database, caplog):
-    migrate(database, to="0002", downgrade=True)
-    enqueue(client, "a1")
-    assert run(client, throttle) == Report(claimed=1, released=1)
-    assert states(conn) == [("scheduled", 0)]
-    (message,) = messages(caplog.records, logging.ERROR)
-    assert "requires schema release 0003" in message
 
 
 @pytest.mark.parametrize(

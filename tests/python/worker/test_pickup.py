@@ -11,7 +11,6 @@ from pgq_sql.worker._core import _listener
 from pgq_sql.worker._core._idle_locks import IdleLocks
 from pgq_sql.worker._core._notification_load import NotificationLoad
 from pgq_sql.worker._core._poll_policy import DEFERRING
-from support.install.upgrade import migrate
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.worker.workers import (
@@ -190,16 +189,6 @@ def test_a_queue_that_is_created_after_the_start_is_watched_at_once(client, conn
         client.create_queue("new")
         client.enqueue("new")
         record.wait(1)
-
-
-def test_an_earlier_schema_is_watched_again_when_claims_resume(client, conn, caplog):
-    migrate(conn, "0006")
-    with running(Worker(client, {"q": Record()}, poll_interval=timedelta(seconds=0.05))):
-        wait_until_watched(conn)
-        client.drop_queue("q")
-        wait_until(lambda: messages(caplog.records, logging.ERROR), WAIT_TIMEOUT)
-        client.create_queue("q")
-        wait_until_watched(conn)
 
 
 def test_the_locks_of_dropped_queues_are_released(client, conn, monkeypatch):

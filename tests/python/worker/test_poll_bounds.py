@@ -65,18 +65,6 @@ def test_delayed_and_blocked_jobs_do_not_hold_up_a_ready_one(workers, is_delayed
     assert simulation.longest_wait <= ROUND_TRIPS
 
 
-def test_delayed_jobs_of_an_earlier_schema_hardly_hold_up_a_ready_one():
-    simulation = Simulation()
-    simulation.has_later_payload = False
-    for _ in range(5):
-        offer(simulation, 20, 2, delay=30)
-        simulation.enqueue()
-
-    simulation.run(1)
-    assert simulation.counts["jobs"] == 5
-    assert simulation.longest_wait <= 0.05 + ROUND_TRIPS
-
-
 @pytest.mark.parametrize("workers", [1, 3])
 @pytest.mark.parametrize("queues", ["a", "abc"])
 @pytest.mark.parametrize("is_during_backlog", [False, True])
@@ -216,25 +204,6 @@ def test_producers_send_at_most_400_notifications_a_second(rate, notifies):
 
     notifications = offer(simulation, rate, 2)["notifications"] / 2
     assert notifications > 0.95 * rate if notifies else notifications <= 400
-
-
-@pytest.mark.parametrize(
-    ("rate", "commit", "queues", "notifies"),
-    [
-        (200, 0.001, "a", True),
-        (1000, 0.0001, "a", False),
-        (1000, 0.001, "a", False),
-        (300, 0.005, "a", False),
-        (280, 0.005, "ab", False),
-    ],
-)
-def test_without_wait_advice_slow_commits_stop_the_notifications(rate, commit, queues, notifies):
-    simulation = Simulation(slots=16, queues=queues, round_trip=commit)
-    simulation.has_wait_advice = False
-    offer(simulation, rate, 0.5, queues)
-
-    notifications = offer(simulation, rate, 2, queues)["notifications"] / 2
-    assert notifications > 0.95 * rate if notifies else notifications <= min(0.8 / commit, 400)
 
 
 @pytest.mark.parametrize("workers", [1, 4])

@@ -16,7 +16,6 @@ from pgq_sql.worker._core._poll_policy import (
     PollPolicy,
 )
 from pgq_sql.worker._core._polling import QueuePoller
-from pgq_sql.worker._earlier_schemas._next_claim import next_claim
 from pgq_sql.worker._runtime._timings import Timings
 from support.postgres.servers import ROOT
 
@@ -76,16 +75,6 @@ def test_pauses_are_short_without_a_listener(queue):
     assert [queue.timed(has_jobs=True) for _ in range(3)] == [0.01] * 3
 
 
-@pytest.mark.parametrize(
-    ("due_in", "delay_ms", "pause"),
-    [(None, 2**31 - 1, 5), (2, 2000, 2), (-1, 50, 5), (-1, None, 5), (-1, 3000, 3), (-1, 1, 0)],
-    ids=["empty", "delayed", "blocked", "schema 0001", "rate limit", "stopped early"],
-)
-def test_the_answers_of_older_schemas(queue, due_in, delay_ms, pause):
-    outcome, seconds = next_claim(due_in, delay_ms)
-    assert queue.timed(outcome, due_in=seconds) == pause
-
-
 def test_failed_claims(queue):
     assert [queue.timed("locked") for _ in range(9)][::2] == [0.01, 0.04, 0.16, 0.64, 1]
     assert not queue.policy.is_drained
@@ -143,16 +132,6 @@ def test_only_an_announced_claim_defers_maintenance(queue, outcome, reason, defe
     queue.policy.request_poll(reason)
     poller = QueuePoller("q", queue.policy, Consumer(print))
     assert poller.claim_request(1, may_finish=False, is_settling=False).is_announced is defers
-
-
-def test_an_older_schema_is_asked_for_the_due_time_while_a_deferral_lasts(queue):
-    for _ in range(10):
-        queue.notified("poll", has_jobs=False)
-    queue.timed("poll")
-    queue.policy.request_poll(NOTIFIED)
-
-    poller = QueuePoller("q", queue.policy, Consumer(print))
-    assert poller.claim_request(1, may_finish=False, is_settling=False).with_due_time
 
 
 def test_work_that_a_handler_may_have_added_needs_a_claim_before_the_end(queue):

@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import logging
 import os
 from datetime import timedelta
 
@@ -114,22 +113,3 @@ def test_open_report_does_not_block_another(client, conn, connect):
         other = connect(options="-c lock_timeout=1s")
         client.report_worker("second", ["q"], counts=counts, conn=other)
     assert total(client).completed == 3
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        "drop function pgq_sql.report_worker",
-        'revoke execute on function pgq_sql.report_worker from "{}"',
-    ],
-)
-def test_silent_if_it_cannot_report(client, conn, role, caplog, change):
-    dsn = role()
-    user = psycopg.conninfo.conninfo_to_dict(dsn)["user"]
-    client.grant_access(user, "worker")
-    conn.execute(change.format(user))
-    client.enqueue("q", 1)
-    with caplog.at_level(logging.DEBUG, "pgq_sql.worker"), Client(dsn) as limited:
-        assert Worker(limited, {"q": divide}).run(until_idle=True).acked == 1
-    assert "cannot report" not in caplog.text
-    assert client.list_workers() == []

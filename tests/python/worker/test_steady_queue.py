@@ -1,6 +1,5 @@
 """At an ordinary rate, a worker relies on notifications, and polls only for what they can miss."""
 
-import logging
 import math
 import threading
 import time
@@ -13,7 +12,6 @@ from pgq_sql import UnknownOption, Worker
 from pgq_sql.worker._core._notification_load import NotificationLoad
 from pgq_sql.worker._core._poll_policy import DEFERRING
 from pgq_sql.worker._core._session import OwnSession
-from support.install.upgrade import migrate
 from support.postgres.servers import wait_until
 from support.worker.workers import (
     NEVER,
@@ -22,7 +20,6 @@ from support.worker.workers import (
     Record,
     kill,
     listening,
-    messages,
     running,
 )
 
@@ -112,33 +109,6 @@ def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn):
         client.enqueue_many("q", list(range(12)))
         gate.wait(12)
         gate.open.set()
-
-
-@pytest.mark.parametrize(("release", "earlier"), [("0005", "0004"), ("0007", "0006")])
-def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog, release, earlier):
-    # Only a downgrade by one release keeps the functions of a claim that is running at its commit.
-    migrate(conn, release)
-    record = Record()
-    with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
-        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
-        migrate(conn, earlier)
-        client.enqueue("q")
-        record.wait(1)
-    assert messages(caplog.records, logging.ERROR) == []
-
-
-def test_a_downgrade_does_not_interrupt_the_checks_of_empty_queues(client, conn, caplog):
-    migrate(conn, "0007")
-    record, poll_interval = Record(), timedelta(seconds=0.05)
-    worker = Worker(client, {"t*": record}, poll_interval=poll_interval, report_interval=None)
-    with running(worker):
-        wait_until(lambda: worker.health().ready, WAIT_TIMEOUT)
-        migrate(conn, "0006")
-        # Only a check can find this queue.
-        client.create_queue("t1")
-        client.enqueue("t1")
-        record.wait(1)
-    assert messages(caplog.records, logging.ERROR) == []
 
 
 @pytest.mark.usefixtures("no_polling", "low_load")

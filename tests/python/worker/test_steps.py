@@ -28,10 +28,8 @@ from pgq_sql import (
     PayloadTooLarge,
     Retry,
     SignalTimeout,
-    VersionMismatch,
     Worker,
 )
-from pgq_sql._schema._install import migrate
 from pgq_sql.metrics import timed
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
@@ -281,13 +279,6 @@ def test_a_drain_in_the_transaction_of_a_test(client, connect):
     assert work() == ["waiting"]
     client.signal(job_id, "approved", conn=own)
     assert (work(), effects(own)) == (["acked"], [1, 2])
-
-
-@pytest.mark.full
-def test_schema_0002(client, database, job_id):
-    migrate(database, to="0002", downgrade=True)
-    with pytest.raises(VersionMismatch, match="0003"):
-        run(client, lambda job: job.step("a", pytest.fail))
 
 
 def test_an_uncaught_timeout_dead_letters_the_job(client, job_id):

@@ -1,20 +1,19 @@
 """With its option, a healthy worker that begins to stop passes its leases to announce_stop."""
 
-import logging
 import threading
 from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client, Worker
+from pgq_sql import Worker
 from pgq_sql.worker._core._dispatcher import Dispatcher
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._stop_announcer import StopAnnouncer
-from support.install.upgrade import column, migrate
+from support.install.upgrade import column
 from support.postgres.servers import wait_until
 from support.worker.handlers import every_worker, note, until_noted, wait_for_note
 from support.worker.proxied_worker import Work, running_worker
-from support.worker.workers import WAIT_TIMEOUT, Gate, messages, running
+from support.worker.workers import WAIT_TIMEOUT, Gate, running
 
 
 def announced(conn):
@@ -142,26 +141,6 @@ def test_a_worker_that_an_error_stops_announces_nothing(client, begun):
         worker._fail(RuntimeError("a thread failed"))
         gate.open.set()
     assert begun == []
-
-
-@pytest.mark.parametrize("lacking", ["release", "grant"])
-def test_a_worker_stops_silently_without_the_function(
-    client, conn, proxy, caplog, monkeypatch, lacking
-):
-    if lacking == "release":
-        migrate(conn, "0006")
-    else:
-        conn.execute("revoke execute on function pgq_sql.announce_stop from current_user")
-    gate, tried, announce = Gate(), threading.Event(), StopAnnouncer._announce
-    monkeypatch.setattr(StopAnnouncer, "_announce", lambda self: (announce(self), tried.set()))
-    client.enqueue("q")
-    with Client(proxy.dsn) as own, running(worker := Worker(own, {"q": gate}, announce_stop=True)):
-        gate.wait(1)
-        worker.stop()
-        assert tried.wait(WAIT_TIMEOUT)
-        gate.open.set()
-    assert (worker.report.acked, announced(conn)) == (1, [])
-    assert messages(caplog.records, logging.WARNING) == []
 
 
 @pytest.mark.parametrize("announce_stop", [False, True])

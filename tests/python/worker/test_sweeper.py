@@ -13,7 +13,6 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._core._access import DatabaseAccess
 from pgq_sql.worker._services import _sweeper
 from support.commands.cli import pgq
-from support.install.upgrade import migrate
 from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 from support.postgres.servers import wait_until
 from support.worker.workers import (
@@ -195,27 +194,3 @@ def test_failing_sweep_is_logged_once(client, conn, caplog):
         wait_until(lambda: "sweeping resumed" in caplog.text, WAIT_TIMEOUT)
     (warning,) = messages(caplog.records, logging.WARNING)
     assert warning.startswith("cannot sweep: QueryCanceled")
-
-
-@pytest.mark.parametrize("release", ["0001", "0002"])
-def test_sweeps_begin_after_the_upgrade(empty_database, server, connect, caplog, release):
-    conn = connect(empty_database)
-    migrate(conn, release)
-    user, password = server.create_role()
-    dbname = conn.info.dbname
-    try:
-        conn.execute("select pgq_sql.create_queue('q'), pgq_sql.grant_access(%s, 'worker')", [user])
-        with (
-            caplog.at_level(logging.DEBUG, "pgq_sql.worker"),
-            Client(server.dsn(dbname, user, password)) as limited,
-        ):
-            worker = Worker(limited, {"q": repr})
-            worker.run(until_idle=True)
-            assert "cannot" not in caplog.text
-            assert "swept" not in caplog.text
-            migrate(conn)
-            worker.run(until_idle=True)
-            assert "swept" in caplog.text
-    finally:
-        conn.close()
-        server.drop_role(user, dbname)

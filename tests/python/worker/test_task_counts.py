@@ -109,13 +109,3 @@ def test_worker_capability_suffices(client, role):
     with Client(dsn) as limited:
         Worker(limited, {"q": repr}).run(until_idle=True)
     assert completed(client) == {"a": 1}
-
-
-@pytest.mark.parametrize("release", ["0002", "0003"])
-def test_older_schema_receives_the_counts_of_the_queue(old_database):
-    with Client(old_database) as client:
-        client.create_queue("q")
-        enqueue(client, "a", "b")
-        Worker(client, {"q": repr}).run(until_idle=True)
-        assert client.queue_series("q", step=timedelta(hours=1))[0].completed == 2
-    assert "0004" in pgq(old_database, "tasks", fails=True).err

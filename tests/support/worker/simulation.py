@@ -12,11 +12,11 @@ from pgq_sql import Consumer
 from pgq_sql.worker._core._messages import Poll
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
-from pgq_sql.worker._earlier_schemas._commit_time import limit_notifications
-from pgq_sql.worker._earlier_schemas._next_claim import DUE_SOON, limit_deferral
 from pgq_sql.worker._runtime._timings import Timings
 
 ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))
+DUE_SOON = 60.0
+"""A producer also notifies for a delayed job that is due within this time."""
 COMMIT_CHECK = 0.5
 """The longest wait that the server names while a producer is open."""
 
@@ -28,7 +28,6 @@ class Simulation:
         self.now = 0.0
         self.loss, self.round_trip = loss, round_trip
         self.is_blocked = False
-        self.has_later_payload = self.has_wait_advice = True
         self.claim_commit = 0.0
         """The time for which other workers see a claimed job as due but locked."""
         self.has_limit_lock = False
@@ -63,7 +62,7 @@ class Simulation:
     def enqueue(self, queue="q", delay=0.0, duration=0.005):
         heapq.heappush(self._jobs[queue], (self.now + delay, duration))
         if delay < DUE_SOON:
-            self.notify(queue, NOTIFIED_OF_LATER if delay and self.has_later_payload else NOTIFIED)
+            self.notify(queue, NOTIFIED_OF_LATER if delay else NOTIFIED)
 
     def enqueue_in_transaction(self, queue, open_for):
         """Enqueue a job whose commit notifies only if a worker listens now."""
@@ -111,12 +110,7 @@ class Simulation:
             due_in = COMMIT_CHECK
         if not request.n:
             has_running_job = self.now < self._running_until[request.queue]
-            return Poll(
-                request,
-                due_in=0 if has_running_job else due_in,
-                found=[request.queue],
-                expects_commits=True,
-            )
+            return Poll(request, due_in=0 if has_running_job else due_in, found=[request.queue])
         if request.has_backlog:
             return Poll(request, [taken])
         if due_in == 0:
@@ -149,22 +143,16 @@ class SimulatedWorker:
 
     def turn(self):
         server = self._server
-        requests = self.queues.plan(
-            server.now, self._free, self._settlements, may_finish=False, can_poll=True
-        )
+        requests = self.queues.plan(server.now, self._free, self._settlements, may_finish=False)
         self._settlements, self._awaits_reply = [], True
         server.counts.update(statements=1, claims=sum(one.n > 0 for one in requests))
         polls = [server.answer(one) for one in requests]
-        server.after(server.round_trip, self._receive, polls, server.now)
+        server.after(server.round_trip, self._receive, polls)
 
-    def _receive(self, polls, sent_at):
+    def _receive(self, polls):
         server, self._awaits_reply = self._server, False
         for poll in polls:
-            if poll.jobs and not server.has_wait_advice:
-                limit_notifications(self.queues.load, server.now - sent_at)
             self.queues.record(server.now, poll)
-            if not server.has_later_payload:
-                limit_deferral(self.policy(poll.request.queue))
             for duration in poll.jobs:
                 self._free -= 1
                 server.after(duration, self._finish)

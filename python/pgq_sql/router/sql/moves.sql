@@ -1,5 +1,4 @@
--- The moves that have begun and are neither finished nor undone. The first move creates the table,
--- so that a router that an earlier package installed needs no upgrade.
+-- The moves that have begun and are neither finished nor undone. The first move creates the table.
 create table unfinished_move (
   id bigint generated always as identity primary key,
   queues text[] not null,

@@ -1,5 +1,5 @@
 -- Each shard stores the patterns of the other shards, so that it can reject a direct publish that
--- would miss a subscriber. Shards of release 0002, and a router generated for them, cannot do so.
+-- would miss a subscriber.
 
 -- _patterns_on: returns the patterns to which the queues of a shard subscribe.
 create or replace function _patterns_on(shard integer)
@@ -28,8 +28,6 @@ begin
       perform pg_advisory_xact_lock(_patterns_lock_key());
       perform from _on_set_remote_subscriptions(other, false, origin, _patterns_on(origin));
     exception
-      when undefined_function then
-        continue;
       when connection_failure then
         raise warning 'shard % did not receive the subscriptions of shard %', other, origin
           using detail = sqlerrm, hint = 'When both are reachable, run pgq router upgrade.';

@@ -14,7 +14,7 @@ from psycopg.errors import QueryCanceled
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
+from ...errors import InvalidArgument, QueueNotFound
 from .._common import _counts
 from . import _filter
 from ._readings import Reading
@@ -73,8 +73,8 @@ def _with_matches(request: Request, readings: Iterable[Reading]) -> Iterator[Off
         try:
             if _counts.matching(request, _filter.as_json(request, conditions), 1).value:
                 yield Offer(label, conditions)
-        except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch):
-            continue  # The reading has an invalid value, or a key that the schema lacks.
+        except (HTTPException, InvalidArgument, QueueNotFound):
+            continue  # The reading has an invalid value.
         except QueryCanceled:
             deadline = monotonic()
             yield Offer(label, conditions, _NOT_TRIED)

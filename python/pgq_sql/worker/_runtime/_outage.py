@@ -6,10 +6,11 @@ import logging
 import random
 import threading
 import time
+from typing import NamedTuple
 
 import psycopg
 
-from ...errors import NotAllowed, PgqError
+from ...errors import NotAllowed, PgqError, VersionMismatch
 from ._timings import TIMINGS, Timings
 from ._watchdog import Watchdog
 
@@ -39,6 +40,34 @@ def one_line(error: BaseException) -> str:
     return " ".join(f"{type(error).__name__}: {error}{detail}".split())
 
 
+def needs_migration(error: BaseException) -> bool:
+    """Return whether an error says that the schema is installed, but older than the package."""
+    return isinstance(error, VersionMismatch) and error._needs_migration
+
+
+class _Texts(NamedTuple):
+    """The descriptions of one kind of outage."""
+
+    problem: str
+    first_warning: str
+    later_warning: str
+    end: str
+
+
+_UNAVAILABLE = _Texts(
+    "the database is unavailable",
+    "database unavailable, retrying",
+    "database still unavailable",
+    "database available again",
+)
+_UNMIGRATED = _Texts(
+    "the worker is waiting for a migration",
+    "waiting for a migration",
+    "still waiting for a migration",
+    "the schema has been migrated",
+)
+
+
 class Outage:
     """Tracks the failures of a worker's components, and logs an outage's causes and its end.
 
@@ -53,7 +82,8 @@ class Outage:
         timings: Timings = TIMINGS,
         capability: str = "worker",
     ) -> None:
-        self._denial = f"the role lacks the {capability} capability (see grant_access)"
+        denial = f"the role lacks the {capability} capability (see grant_access)"
+        self._denied = _Texts(denial, denial, denial, "calls are no longer denied")
         self._log = log
         self._watchdog = watchdog
         self._timings = timings
@@ -62,15 +92,14 @@ class Outage:
         self._since = 0.0
         self.cause: str | None = None
         """The most recent problem of the current outage, or None if there is no outage."""
-        self._was_denied = False
+        self._texts = _UNAVAILABLE
         self._logged_at: dict[str, float] = {}
 
     def failed(self, component: str, error: BaseException) -> float:
         """Record a failure and return the number of seconds to wait before retrying."""
         if self._watchdog is not None and self._watchdog.aborting:
             return self._timings.first_backoff
-        now, cause = time.monotonic(), one_line(error)
-        is_denied = isinstance(error, NotAllowed | psycopg.errors.InsufficientPrivilege)
+        now, cause, texts = time.monotonic(), one_line(error), self._texts_for(error)
         with self._lock:
             recent = {old: at for old, at in self._logged_at.items() if now - at < CAUSE_WINDOW}
             if not self._failures:
@@ -79,14 +108,10 @@ class Outage:
                 self._log.debug("%s: %s", component, cause)
             else:
                 self._logged_at = recent | {cause: now}
-                if is_denied:
-                    self._log.warning("%s: %s", self._denial, cause)
-                elif self._failures and not self._was_denied:
-                    self._log.warning("database still unavailable: %s", cause)
-                else:
-                    self._log.warning("database unavailable, retrying: %s", cause)
-            self._was_denied = is_denied
-            self.cause = f"{self._denial if is_denied else 'the database is unavailable'}: {cause}"
+                continues = self._failures and texts is self._texts
+                warning = texts.later_warning if continues else texts.first_warning
+                self._log.warning("%s: %s", warning, cause)
+            self._texts, self.cause = texts, f"{texts.problem}: {cause}"
             failures = self._failures[component] = self._failures.get(component, 0) + 1
         return backoff(failures, self._timings)
 
@@ -97,8 +122,9 @@ class Outage:
         with self._lock:
             if self._failures.pop(component, None) is not None and not self._failures:
                 self.cause = None
-                seconds = time.monotonic() - self._since
-                if self._was_denied:
-                    self._log.info("calls are no longer denied after %.1f s", seconds)
-                else:
-                    self._log.info("database available again after %.1f s", seconds)
+                self._log.info("%s after %.1f s", self._texts.end, time.monotonic() - self._since)
+
+    def _texts_for(self, error: BaseException) -> _Texts:
+        if isinstance(error, NotAllowed | psycopg.errors.InsufficientPrivilege):
+            return self._denied
+        return _UNMIGRATED if needs_migration(error) else _UNAVAILABLE

@@ -14,7 +14,7 @@ from ...models import ShardAddress
 from .._job._consumers import is_pattern
 from .._options import Options, Schedule
 from .._runtime._log import log
-from .._runtime._outage import UNREACHABLE, Outage
+from .._runtime._outage import UNREACHABLE, Outage, needs_migration
 from ._new_queues import create_queues, needed_queues
 
 STOP_CHECK_INTERVAL = 0.05
@@ -27,17 +27,25 @@ from pg_catalog.unnest(%(queues)s::text[]) queue, {schema}.queue_shard(queue) s"
 
 
 def find_placement(
-    router: Client, queues: Collection[str], options: Options, stopping: Callable[[], bool]
+    router: Client,
+    queues: Collection[str],
+    options: Options,
+    outage: Outage,
+    *,
+    until_idle: bool,
+    stopping: Callable[[], bool],
 ) -> Placement | None:
     """Wait for the router's answer. Return None if it is not a router or the worker stops first."""
-    outage, retry_at = Outage(log), 0.0
+    retry_at = 0.0
     while not stopping():
         if time.monotonic() < retry_at:
             time.sleep(STOP_CHECK_INTERVAL)
             continue
         try:
             placement = _look_up(router, queues, options)
-        except UNREACHABLE as error:
+        except Exception as error:
+            if not ((needs_migration(error) and not until_idle) or isinstance(error, UNREACHABLE)):
+                raise
             retry_at = time.monotonic() + outage.failed("router", error)
         else:
             outage.recovered("router")
@@ -48,6 +56,7 @@ def find_placement(
 def _look_up(router: Client, queues: Collection[str], options: Options) -> Placement | None:
     if not router.is_router():
         return None
+    router.check()
     named = [queue for queue in queues if not is_pattern(queue)]
     found = {shard: queue for queue, shard in _shards(router, named).items()}
     if not found:

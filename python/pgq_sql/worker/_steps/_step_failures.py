@@ -1,7 +1,7 @@
 """Records the failures of steps that a handler has caught, so that a replay raises them again.
 
-A record is an ordinary step with a derived name, so every schema release stores, exports and
-deletes it with the job. Steps cannot be deleted, so a second record withdraws the first.
+A record is an ordinary step with a derived name, so it is stored, exported and deleted with the
+job. Steps cannot be deleted, so a second record withdraws the first.
 """
 
 from __future__ import annotations

@@ -15,6 +15,8 @@ from typing import Any
 
 import psycopg
 
+from _pgq_sql_demo import call_webhook, render, send_mail
+
 from ....client import Client
 from ....errors import JobNotFound, PgqError
 from ....trees import Tree
@@ -53,9 +55,6 @@ _random = random.SystemRandom()
 @contextmanager
 def traffic(client: Client, concurrency: int, *, keep: bool) -> Iterator[None]:
     """Run a producer and its workers. Afterwards, drop their queues unless `keep` is set."""
-    # An editable installation of an earlier package lacks this module, which only --web needs.
-    from _pgq_sql_demo import call_webhook, render, send_mail
-
     # The dashboard shows the simulated failures, so the terminal does not.
     logging.getLogger("pgq_sql.worker").addHandler(logging.NullHandler())
     with ExitStack() as created, ExitStack() as running:

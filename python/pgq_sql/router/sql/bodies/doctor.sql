@@ -52,8 +52,7 @@ begin
   select 'warning', 'outdated subscriptions', 'shard ' || o.holder,
     format('its copy of the subscriptions of shard %s is outdated, so a publish on it can miss '
       'a subscriber or fail', o.origin),
-    'Change subscriptions only through the router. ' || case
-      when to_regproc('repair') is null then 'Run pgq router upgrade.'
-      else format('As its owner, run: select %I.repair();', current_schema()) end
+    'Change subscriptions only through the router. '
+      || format('As its owner, run: select %I.repair();', current_schema())
   from _outdated_patterns(reached) o;
 end
