@@ -1,6 +1,7 @@
 """External ids and initial state through the client and through tasks."""
 
 from datetime import timedelta
+from types import MappingProxyType
 from uuid import UUID
 
 import pytest
@@ -53,3 +54,13 @@ def test_each_call_of_a_task_has_its_own_options(client):
     assert echo.using(external_id=ID, dedup_for=None).enqueue(3).job_id == jobs[0].job_id
     with pytest.raises(InvalidArgument, match="whole batch"):
         echo.using(external_id="x").enqueue_many([echo.prepare(1)])
+
+
+def test_options_may_be_any_mapping(client):
+    options = MappingProxyType({})
+    client.enqueue("q", options=options)
+    assert client.report_worker("w", ["q"], options=options)
+    _, (job,) = client.settle_and_claim(["q"], "w", n=1, options=options)
+    client.signal(job.job_id, "paid")
+    wait = client.wait_for_any(job.job_id, job.token, "payment", ["paid"], options=options)
+    assert wait.signal == "paid"

@@ -118,3 +118,13 @@ def test_error_has_searches_the_original_error_of_a_dead_letter(client):
         client.dead_letter(job.job_id, job.token, error=error)
     (letter,) = client.find_jobs({"error_has": "timeout"})
     assert letter.payload["error"] == "a timeout"
+
+
+def test_the_pattern_of_each_error_selects_only_the_jobs_that_it_counts(client):
+    error = "ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception)"
+    for text in (error, error, f"{error}: OSError: down", f"{error}: KeyError: 'id'"):
+        client.dead_letter_job(client.enqueue("q").job_id, text)
+
+    filters = [{"error_pattern": one.pattern} for one in client.count_dead_by_error("q")]
+
+    assert [len(client.change_jobs("discard", one)) for one in filters] == [2, 1, 1]

@@ -172,6 +172,8 @@ for run in lambda: tasks.worker(processes=1).run(until_idle=True), lambda: drain
     *stored, unsupported, large = map(give.delay, range(7))
     assert run().acked == 7
     assert [one.get(0) for one in stored] == STORED
+    plain = client.get_job_by_external_id("default", stored[0].id)
+    assert client.wait(plain.job_id, 0) == STORED[0]
     assert (unsupported.state, unsupported.result) == ("SUCCESS", None)
     assert (large.state, large.result) == ("SUCCESS", None)
 """

@@ -27,6 +27,10 @@ def located(caplog):
     return re.findall(rf"(\w+) \({re.escape(__file__)}:\d+\)", message)
 
 
+def tracebacks(caplog):
+    return [one.exc_info[2] for one in caplog.records if one.levelno == logging.ERROR]
+
+
 @pytest.fixture(autouse=True)
 def info_level(caplog):
     caplog.set_level(logging.INFO, "pgq_sql.worker")
@@ -57,6 +61,7 @@ def test_a_blocking_call(mode, client, caplog):
     assert client.get_job(job_id).last_error == TIMED_OUT
     failures = [one.getMessage() for one in caplog.records if one.levelno > logging.INFO]
     assert failures == [f"job {job_id} in queue q: dead-lettered: {TIMED_OUT}"]
+    assert tracebacks(caplog) == [None]
 
 
 @in_runners("loop", "loop in processes")
@@ -127,6 +132,7 @@ def test_a_segmentation_fault(mode, client, caplog, monkeypatch):
     mode.run(client, resize)
     assert located(caplog) == ["decode", "resize"]
     assert client.get_job(job_id).last_error.endswith("process was killed by SIGSEGV")
+    assert tracebacks(caplog) == [None]
 
 
 def finish_late(job):

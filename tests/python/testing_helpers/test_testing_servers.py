@@ -9,6 +9,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._local_server._launcher import LIBPQ_VARIABLES, Cluster
 from pgq_sql._schema import _install
@@ -140,6 +141,15 @@ def test_an_installation_waits_for_room(default_server, project, tmp_path):
             assert scalar(conn, held) == slots
             others.close()
             assert process.wait(60) == 0
+
+
+def test_a_role_with_a_connection_limit_keeps_its_connections_for_the_installation(role, admin):
+    dsn = role()
+    user = conninfo_to_dict(dsn)["user"]
+    admin.execute(f"alter role {user} connection limit 1")
+    sessions = "select count(*) from pg_stat_activity where usename = %s"
+    with install_slot(dsn):
+        wait_until(lambda: scalar(admin, sessions, user) == 0, 60, message="the slot's release")
 
 
 def test_the_migrations_of_a_django_project_hold_no_slot(default_server, tmp_path):

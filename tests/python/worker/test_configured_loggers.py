@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import os
+import re
 
 import pytest
 
@@ -64,3 +65,43 @@ def test_a_worker_in_an_application_says_so_and_a_drain_does_not(
     assert capsys.readouterr().err == ""
     asyncio.run(main())
     assert capsys.readouterr().err.count(NOTICE) == 1
+
+
+MASKING_APP = """
+import logging
+
+def mask(text):
+    return text.replace("hunter2", "***")
+
+class MaskingHandler(logging.StreamHandler):
+    def emit(self, record):
+        print(mask(self.format(record)), file=self.stream)
+
+class MaskingLogger(logging.Logger):
+    def filter(self, record):
+        record.msg, record.args = mask(record.getMessage()), None
+        return super().filter(record)
+
+{setup}
+
+HANDLERS = dict(q=lambda job: logging.getLogger("shop").warning("the password is %s", job.payload))
+"""
+MASKS = {
+    "emit": 'logging.getLogger("shop").addHandler(MaskingHandler())',
+    "logger class": "logging.setLoggerClass(MaskingLogger)",
+}
+
+
+@pytest.mark.parametrize("flags", [[], ["--processes", "1"]], ids=["threads", "processes"])
+@pytest.mark.parametrize("mask", MASKS)
+def test_a_record_that_a_subclass_masks_is_printed_only_masked(
+    client, database, tmp_path, mask, flags
+):
+    client.enqueue("q", "hunter2")
+    (tmp_path / "app.py").write_text(MASKING_APP.format(setup=MASKS[mask]))
+    arguments = ["worker", "app:HANDLERS", "--until-idle", *flags]
+
+    env = os.environ | {"PGQ_DSN": database}
+    _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
+
+    assert re.findall("the password is (.*)", err) == ["***"]

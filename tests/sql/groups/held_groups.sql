@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(47);
+select plan(48);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -140,6 +140,11 @@ select pg_temp.take('many'), pg_temp.later('6 minutes');
 select alike(
   (select detail from doctor() where subject = 'queue "many"' and finding = 'paused group'),
   'group "g9998" %; jobs wait in 2 or more such groups', 'one finding covers a queue');
+
+select create_queue('second', options => '{"group_rate_limit": 1}');
+select pg_temp.put_group('d1 d2', 'd', 'second');
+select pg_temp.settle('ack', pg_temp.take('second'));
+select is(pg_temp.why('d2'), 'group rate limit 00:00:01', 'the default interval of a rate');
 
 select * from finish();
 rollback;
