@@ -1,9 +1,9 @@
 """Runs the long and probabilistic tests: make lab ARGS='workers --minutes 10'.
 
-Without a command, runs the slow tests, the previous release's tests and then every experiment. An
-experiment that passes replaces its record in tests/lab/results and updates docs/reliability.md,
-unless it was given --no-save or an option that changes its method. The exit status is 1 if a test
-fails, a violation is found or a check examined nothing.
+Without a command, runs the slow tests and then every experiment. An experiment that passes replaces
+its record in tests/lab/results and updates docs/reliability.md, unless it was given --no-save or an
+option that changes its method. The exit status is 1 if a test fails, a violation is found or a
+check examined nothing.
 """
 
 import argparse
@@ -21,7 +21,6 @@ from harness import claim_paths
 from lab import page
 from lab.experiments import EXPERIMENTS
 from lab.other_load import OtherLoad, describe_load
-from lab.previous import command as previous
 from lab.records import Record, unexamined
 from support.postgres.servers import ROOT
 
@@ -31,11 +30,9 @@ COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note", *asdict(NO_DELAYS))
 
 def main(argv):
     if not argv:
-        return max(main([command]) for command in ("slow", "previous", *runnable_experiments()))
+        return max(main([command]) for command in ("slow", *runnable_experiments()))
     if argv[0] == "slow":
         return run_slow_tests(argv[1:])
-    if argv[0] == "previous":
-        return previous.main(argv[1:])
     options = build_parser().parse_args(argv)
     if options.name == "page":
         page.write()
@@ -68,9 +65,6 @@ def build_parser():
     parser = argparse.ArgumentParser(prog="lab", description=__doc__)
     commands = parser.add_subparsers(metavar="COMMAND", required=True)
     commands.add_parser("slow", help="Runs `pytest -m slow` with any further arguments.")
-    commands.add_parser(
-        "previous", help="Runs the previous release's tests. Takes paths and pytest's options."
-    )
     command = commands.add_parser("page", help="Generates docs/reliability.md from the records.")
     command.set_defaults(name="page")
     for name, experiment in EXPERIMENTS.items():

@@ -63,7 +63,7 @@ def worker(log):
             process.kill()
 
 
-@pytest.mark.parametrize("written_for", versions(EXAMPLE, since="0.3"))
+@pytest.mark.parametrize("written_for", versions(EXAMPLE))
 def test_the_example(dsn, tmp_path, monkeypatch, written_for):
     monkeypatch.chdir(tree(written_for) / EXAMPLE)
     manage("migrate")

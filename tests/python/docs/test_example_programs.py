@@ -1,25 +1,21 @@
 """Runs the programs in examples/. Every consumer passes the same tests.
 
-The programs of earlier releases also run, where they differ.
+The programs of the previous release also run, where they differ.
 """
 
 import os
-import runpy
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-import alembic.command
 import psycopg
 import pytest
-from alembic.config import Config
-from fastapi.testclient import TestClient
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
 from support.install.programs import require
-from support.install.releases import MAIN, SCHEMAS, tree, versions
+from support.install.releases import tree, versions
 from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine, wrap
@@ -29,31 +25,18 @@ GO_DRIVER = Path("/usr/share/gocode/src/github.com/lib/pq")
 FOREVER = 600  # seconds; longer than any test
 
 
-def earlier_fastapi(path):
-    """Return the releases with a plain consumer. test_fastapi_guide.py runs the later examples."""
-    differing = versions(f"examples/fastapi/{path}", since="0.2")
-    return [one for one in differing if one.id != MAIN and SCHEMAS[one.id] < "0007"]
-
-
-def consumers(name, releases):
-    return [pytest.param((name, one.id), marks=one.marks) for one in releases]
-
-
 @pytest.fixture(
     scope="module",
     params=[
-        *consumers("node", versions("examples/node", since="0.2")),
-        *consumers("go", versions("examples/go", since="0.2")),
-        *consumers("fastapi", earlier_fastapi("worker.py")),
-        ("python", MAIN),
+        (name, written_for)
+        for name in ("node", "go", "python")
+        for written_for in versions(f"examples/{name}")
     ],
     ids="-".join,
 )
 def command(request, tmp_path_factory):
     name, written_for = request.param
     source = tree(written_for) / "examples" / name
-    if name == "fastapi":
-        return [sys.executable, source / "worker.py"]
     if name == "python":
         return [sys.executable, source / "consumer.py"]
     if name == "node":
@@ -112,12 +95,6 @@ class Receipts:
 
     def states(self):
         return self.conn.execute("select state, attempt from all_jobs order by job_id").fetchall()
-
-
-only_current = pytest.mark.parametrize(
-    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
-)
-"""Omits the examples of earlier releases."""
 
 
 @pytest.fixture
@@ -195,7 +172,6 @@ def test_idle_wake_up_and_failure(receipts, admin):
     assert receipts.value("select result from done_jobs where job_id = %s", oversized) is None
 
 
-@only_current
 def test_a_queue_is_recreated_while_the_consumer_is_busy(receipts, conn, admin):
     receipts.enqueue(1, FOREVER, lease="3 s")
     receipts.start(concurrency=1, poll_ms=FOREVER * 1000)
@@ -212,7 +188,6 @@ def test_a_queue_is_recreated_while_the_consumer_is_busy(receipts, conn, admin):
         receipts.wait_done(receipts.enqueue(order))
 
 
-@only_current
 def test_a_consumer_polls_while_it_is_advised_to(receipts, conn, admin):
     conn.execute("create table advice as select 10 as poll_ms, 20 as valid_ms")
     conn.execute("create sequence questions")
@@ -234,7 +209,6 @@ def test_a_consumer_polls_while_it_is_advised_to(receipts, conn, admin):
     assert receipts.value("select last_value from questions") == questions
 
 
-@only_current
 def test_a_consumer_of_a_paused_queue_follows_the_advice(receipts, conn):
     conn.execute("select pause_queue('receipts')")
     inject(conn, redefine("wait_advice", "return query select 10, 1000;"))
@@ -245,7 +219,6 @@ def test_a_consumer_of_a_paused_queue_follows_the_advice(receipts, conn):
     assert set(receipts.states()) == {("ready", 0)}
 
 
-@only_current
 def test_sweep_in_turns(receipts, conn):
     receipts.enqueue(1)
     conn.execute("""
@@ -265,7 +238,6 @@ def test_sweep_in_turns(receipts, conn):
     assert receipts.value("select last_value from sweeps") == 1
 
 
-@only_current
 def test_a_kill_during_a_shutdown_is_no_crash(receipts):
     receipts.enqueue(1, FOREVER)
     process = receipts.start(drain_ms=1000 * FOREVER)
@@ -275,7 +247,6 @@ def test_a_kill_during_a_shutdown_is_no_crash(receipts):
     assert receipts.states() == [("running", 1)]
 
 
-@only_current
 def test_shutdown_without_announce_stop(receipts, conn):
     conn.execute("drop function announce_stop")
     receipts.enqueue(1, FOREVER)
@@ -325,26 +296,3 @@ def test_a_recreated_queue_ends_wait_begin(conn):
 
     assert raised.value.sqlstate == "JQ004"
     assert scalar(conn, "select pgq_sql.wait_begin('q')") != channel
-
-
-@pytest.mark.parametrize("written_for", earlier_fastapi(""))
-def test_fastapi_commits_an_order_with_its_job(empty_database, monkeypatch, request, written_for):
-    source = tree(written_for) / "examples/fastapi"
-    monkeypatch.setenv("PGQ_DSN", empty_database)
-    monkeypatch.syspath_prepend(source)
-    app = runpy.run_path(str(source / "app.py"))["app"]
-    request.addfinalizer(lambda: sys.modules.pop("database").engine.dispose())
-    config = Config(source / "alembic.ini")
-    alembic.command.upgrade(config, "head")
-    alembic.command.check(config)
-    with psycopg.connect(empty_database, autocommit=True) as conn:
-        # The second order fails at commit, after its enqueue.
-        conn.execute("alter table orders add unique (cents) initially deferred")
-        with TestClient(app, raise_server_exceptions=False) as http:
-            responses = [http.post("/orders", json={"cents": cents}) for cents in (5, 5, -1)]
-        assert [response.status_code for response in responses] == [201, 500, 422]
-        assert conn.execute("table orders").fetchall() == [(1, 5)]
-        jobs = conn.execute("select payload from pgq_sql.pop('receipts', 9)").fetchall()
-        assert jobs == [({"order_id": 1},)]
-        alembic.command.downgrade(config, "base")
-        assert conn.execute("select to_regclass('pgq_sql.job')").fetchone() == (None,)

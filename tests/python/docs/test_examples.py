@@ -12,7 +12,7 @@ PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slow
 
 
 @PACES
-@pytest.mark.parametrize("written_for", versions("README.md", since="0.2"))
+@pytest.mark.parametrize("written_for", versions("README.md"))
 def test_readme(conn, database, monkeypatch, pause, written_for):
     page = str(tree(written_for) / "README.md")
     monkeypatch.setenv("PGQ_DSN", database)

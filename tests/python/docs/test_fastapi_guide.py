@@ -13,13 +13,19 @@ import pytest
 from httpx2 import request
 
 from support.commands.console import until_ctrl_c
-from support.install.releases import tree, versions
-from support.pages import files_of, session, shows, write_files
+from support.install.releases import PREVIOUS_PACKAGE, tree
+from support.pages import code, files_of, session, shows, write_files
 from support.postgres.servers import ROOT, wait_until
 
 PAGE = "docs/howto/fastapi.md"
 EXAMPLE = ROOT / "examples/fastapi"
 TIMEOUT = 60
+REVISION = """
+from alembic import op
+import pgq_sql.alembic
+
+revision, down_revision = "upgrade_queue", "create_orders"
+"""
 
 
 @pytest.fixture
@@ -100,7 +106,8 @@ def test_the_whole_page(project, empty_database):
         assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("report",)]
 
 
-@pytest.mark.parametrize("written_for", versions("examples/fastapi", since="0.7")[1:])
-def test_the_example_of_an_earlier_release_passes_its_tests(project, written_for):
-    shutil.copytree(tree(written_for) / "examples/fastapi", project, dirs_exist_ok=True)
+def test_the_example_of_the_previous_release_passes_its_tests_after_the_upgrade(project):
+    shutil.copytree(tree(PREVIOUS_PACKAGE) / "examples/fastapi", project, dirs_exist_ok=True)
+    upgrade = code("docs/howto/alembic.md#Upgrade in a revision", "python")
+    (project / "migrations/versions/upgrade_queue.py").write_text(REVISION + upgrade)
     run("pytest")

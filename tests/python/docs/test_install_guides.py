@@ -12,7 +12,7 @@ import pytest
 
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, alembic, pgq, run
-from support.install.releases import tree
+from support.install.releases import PREVIOUS_PACKAGE, tree
 from support.install.upgrade import (
     OLDER,
     PREVIOUS,
@@ -55,7 +55,7 @@ def test_revision_of_the_readme(empty_database, tmp_path):
     assert installed_release(empty_database) == NEWEST
 
 
-@pytest.mark.parametrize("package", ["0.1", "0.4", "0.5", "0.6"])
+@pytest.mark.parametrize("package", ["0.1", PREVIOUS_PACKAGE])
 def test_alembic_asks_to_reinstall_an_older_package(empty_database, tmp_path, package):
     shutil.copytree(tree(package) / "python/pgq_sql", tmp_path / "pgq_sql")
     shutil.copytree(

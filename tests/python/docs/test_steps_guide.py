@@ -73,7 +73,7 @@ def test_reminders_end_with_an_approval_or_a_refund(app):
     app.payments.refund.assert_called_once_with(2)
 
 
-@pytest.mark.parametrize("written_for", versions("examples/steps", since="0.3"))
+@pytest.mark.parametrize("written_for", versions("examples/steps"))
 def test_example_program(database, monkeypatch, written_for):
     examples = tree(written_for) / "examples"
     monkeypatch.setenv("PGQ_DSN", database)

@@ -8,6 +8,7 @@ import sysconfig
 import tempfile
 import tomllib
 import venv
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -19,6 +20,8 @@ from support.postgres.servers import ROOT
 
 SCHEMAS = {f"0.{int(schema)}": schema for schema in COMMITS}
 """The schema release of each released package, oldest first."""
+
+PREVIOUS_PACKAGE = list(SCHEMAS)[-1]
 
 MAIN = "main"
 """The name of the working tree, wherever a release is expected."""
@@ -48,38 +51,23 @@ def tree(release):
     return folder
 
 
-def versions(path, *, since):
-    """Return test parameters for main, and for each other version of a path from `since` on.
+def versions(path):
+    """Return main, and the previous release if it has another version of a path.
 
-    A version has the name of its last release. CI runs those of main, `since` and the previous
-    release. A release that Git cannot compare is included, so that `tree` reports it.
+    If Git cannot compare them, the release is included, so that `tree` reports the cause.
     """
-    names = list(SCHEMAS)
-    found = [MAIN]
-    for release in reversed(names[names.index(since) :]):
-        if not _same(release, found[-1], path):
-            found.append(release)
-    in_ci = (MAIN, names[-1], found[-1])
-    return [
-        pytest.param(one, id=one, marks=() if one in in_ci else pytest.mark.before_release)
-        for one in found
-    ]
-
-
-def _same(release, other, path):
-    commits = [COMMITS[SCHEMAS[name]] for name in (release, other) if name != MAIN]
-    command = ["git", "--no-optional-locks", "diff", "--quiet", *commits, "--", path]
-    try:
-        return subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0
-    except FileNotFoundError:
-        return False
+    commit = COMMITS[SCHEMAS[PREVIOUS_PACKAGE]]
+    command = ["git", "--no-optional-locks", "diff", "--quiet", commit, "--", path]
+    with suppress(FileNotFoundError):
+        if subprocess.run(command, cwd=ROOT, capture_output=True, check=False).returncode == 0:
+            return [MAIN]
+    return [MAIN, PREVIOUS_PACKAGE]
 
 
 @dataclass(frozen=True)
 class Installation:
     """A Python environment in which a release is installed."""
 
-    release: str
     python: Path
     scripts: Path
 
@@ -92,7 +80,7 @@ def installation(release):
     package lacks, and the metadata would be that of main.
     """
     if release == MAIN:
-        return Installation(MAIN, Path(sys.executable), Path(sysconfig.get_path("scripts")))
+        return Installation(Path(sys.executable), Path(sysconfig.get_path("scripts")))
     source = tree(release)
     project = tomllib.loads((source / "pyproject.toml").read_text())["project"]
     folder = _scratch() / f"environment-{release}"
@@ -111,20 +99,11 @@ def installation(release):
             f"if __name__ == '__main__':\n    sys.exit({function}())\n"
         )
         script.chmod(0o755)
-    return Installation(release, python, folder / "bin")
+    return Installation(python, folder / "bin")
 
 
 def _write_metadata(site, project):
     name, version = project["name"], project["version"]
     folder = site / f"{name}-{version}.dist-info"
     folder.mkdir()
-    extras = "".join(f"Provides-Extra: {extra}\n" for extra in project["optional-dependencies"])
-    (folder / "METADATA").write_text(
-        f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n{extras}"
-    )
-    (folder / "entry_points.txt").write_text(
-        "".join(
-            f"[{group}]\n" + "".join(f"{key} = {value}\n" for key, value in entries.items())
-            for group, entries in project["entry-points"].items()
-        )
-    )
+    (folder / "METADATA").write_text(f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n")

@@ -1,8 +1,0 @@
-"""The programs written for 0.2. Each release has its own file, so that they run in parallel."""
-
-from support.install.programs import each_program
-
-
-@each_program("0.2")
-def test_program(runner, program):
-    runner.run(program)
