@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help demo cluster test test-full test-versioned test-python test-lowest test-sql test-all
-.PHONY: coverage lab check generate sql sync reference docs open-release freeze bench format dist clean
+.PHONY: coverage lab check generate sql sync reference docs open-release freeze interface bench format dist clean
 
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -103,7 +103,7 @@ test: $(VENV)/.installed-test ## run the quick tests: SQL, migrations, client, w
 test-full: $(VENV)/.installed-dev ## run the other tests: races, installation, faults, integrations
 	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
 
-# The other folders test the SQL, earlier releases, the manual and the tools.
+# The other folders test the SQL, the installation, the manual and the tools.
 COVERED := $(addprefix tests/python/,cli client handlers worker typed_tasks testing_helpers \
 	celery_adapter django_app integrations web router)
 
@@ -171,6 +171,9 @@ open-release: $(VENV)/.installed-dev ## begin the release after the frozen one; 
 freeze: $(VENV)/.installed-test ## make the current release's files immutable, and write sql/plain
 	$(BIN)/python tools/build_sql.py --freeze
 	$(BIN)/python tools/build_plain_sql.py
+
+interface: $(VENV)/.installed-dev ## record the public interface; ARGS=--samples adds the release's stored data
+	$(BIN)/python tools/snapshot_interface.py $(ARGS)
 
 bench: $(VENV)/.installed-bench ## run the benchmarks
 	$(BIN)/python -W ignore -m bench.run $(ARGS)

@@ -1,4 +1,4 @@
-"""Describe the public SQL objects of an installation or a router."""
+"""Describe the public SQL objects of an installation or a router, and the defaults of a queue."""
 
 from __future__ import annotations
 
@@ -25,16 +25,31 @@ RELATIONS = """
     group by 1, 2
     order by 1, 2"""
 
+SETTINGS = """
+    select key || ' = ' || value
+    from queues q, jsonb_each(to_jsonb(q) - '{queue,created_at}'::text[])
+    where queue = 'defaults'
+    order by key"""
+
+SESSION = "set local search_path = pgq_sql; set local intervalstyle = postgres"
+
 
 def describe_sql(conn: psycopg.Connection[Any]) -> Interface:
     """Return the public functions, their result types and the views."""
     found: Interface = {}
     with conn.transaction(force_rollback=True):
-        conn.execute("set local search_path = pgq_sql; set local intervalstyle = postgres")
+        conn.execute(SESSION)
         for name, arguments, result in conn.execute(FUNCTIONS):
-            # Overloads share a heading, because a new one can make existing calls ambiguous.
-            lines = found.setdefault(f"sql function {name}", [])
-            lines += [*filter(None, arguments.split(", ")), f"returns {result}"]
+            # Overloads share an entry, because a new one can make existing calls ambiguous.
+            parts = found.setdefault(f"sql function {name}", [])
+            parts += [*filter(None, arguments.split(", ")), f"returns {result}"]
         for kind, name, columns in conn.execute(RELATIONS):
             found[f"sql {kind} {name}"] = columns
     return found
+
+
+def describe_defaults(conn: psycopg.Connection[Any]) -> Interface:
+    """Return the settings of a queue that was created without any."""
+    with conn.transaction(force_rollback=True):
+        conn.execute(f"{SESSION}; select create_queue('defaults')".encode())
+        return {"queue defaults": [setting for (setting,) in conn.execute(SETTINGS)]}

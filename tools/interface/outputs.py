@@ -22,7 +22,7 @@ from .samples import populate
 from .text import Interface
 
 # A word in capitals is a placeholder; see NEW_JOBS and the callers of `_describe`. A line is also
-# the heading of its entry in the snapshots, so add lines instead of changing them.
+# the name of its entry in the record, so add lines instead of changing them.
 RUNS = """
 export
 version

@@ -1,4 +1,4 @@
-"""Describe the Python names, the exceptions and the command-line options of the package."""
+"""Describe the SQLSTATEs, the Python names, the commands and the routes of the package."""
 
 from __future__ import annotations
 
@@ -11,13 +11,15 @@ from typing import Any, Literal, get_args, get_origin
 
 import psycopg
 import typer.main
+from starlette.routing import Route
 
 import _pgq_sql_pytest
 import pgq_sql
 from pgq_sql import cli, errors, words
+from pgq_sql.web._routes import ROUTES
 from public_names import MODULES, public
 
-from .text import Entries, Interface
+from .text import REQUIRED, Entries, Interface
 
 PROTOCOL_METHODS = {
     f"__{name}__" for name in ("aenter", "aexit", "call", "enter", "exit", "getitem", "iter", "len")
@@ -27,7 +29,7 @@ PROTOCOL_METHODS = {
 def describe_package() -> Interface:
     """Return the interface of the imported package, without type annotations and help texts."""
     commands = describe_command("pgq", typer.main.get_command(cli.app))
-    return dict([*_sqlstates(), *_python(), *commands])
+    return dict([*_sqlstates(), *_python(), *commands, *_routes()])
 
 
 def _sqlstates() -> Entries:
@@ -43,8 +45,14 @@ def _python() -> Entries:
             yield from describe_object(f"{module}.{name}", value)
     for name, value in sorted(vars(words).items()):
         if get_origin(value) is Literal:
-            yield f"python pgq_sql.words.{name}", [f"value {word}" for word in get_args(value)]
-    yield "pytest", [f"fixture {name}" for name in dir(_pgq_sql_pytest) if name.startswith("pgq_")]
+            yield f"python pgq_sql.words.{name}", list(map(str, get_args(value)))
+    yield "pytest fixtures", [name for name in dir(_pgq_sql_pytest) if name.startswith("pgq_")]
+
+
+def _routes() -> Entries:
+    for route in ROUTES:
+        if isinstance(route, Route):
+            yield f"route {route.path}", sorted(set(route.methods or ()) - {"HEAD"})
 
 
 def describe_object(name: str, value: object) -> Entries:
@@ -52,22 +60,44 @@ def describe_object(name: str, value: object) -> Entries:
     if not isinstance(value, type):
         yield f"python {name}", _signature(value) if inspect.isfunction(value) else []
         return
-    own = [base for base in value.__mro__ if base.__module__.startswith("pgq_sql")]
-    members = {member for base in own for member in _members(base)}
-    methods = {member for member in members if inspect.isroutine(getattr(value, member, None))}
-    constructor = inspect.getattr_static(value, "__init__")
-    lines = _signature(constructor) if inspect.isfunction(constructor) else []
-    lines += [f"attribute {member}" for member in sorted(members - methods)]
-    lines += [
-        f"subclass of {base.__name__}"
+    bases = [
+        base
         for base in value.__mro__[1:-1]
         if base.__module__ == "builtins" or base.__name__ in pgq_sql.__all__
     ]
+    members = _describe_members(value)
+    nearest = [base for base in bases if not any(base in one.__mro__[1:] for one in bases)]
+    parts = [f"subclass of {base.__name__}" for base in nearest]
     if issubclass(value, errors.PgqError) and value.code:
-        lines.append(f"sqlstate {value.code}")
-    yield f"python {name}", lines
-    for method in sorted(methods):
-        yield f"python {name}.{method}", _signature(getattr(value, method))
+        parts.append(f"sqlstate {value.code}")
+
+    # One part replaces the members that another public class has in the same form.
+    if value is pgq_sql.AsyncClient:
+        source, shared = "Client, asynchronous", _describe_members(pgq_sql.Client)
+        for member, signature in shared.items():
+            if signature and not member.startswith("__"):
+                shared[member] = ["async def", *signature[1:]]
+    else:
+        source, shared = (bases[0].__name__, _describe_members(bases[0])) if bases else ("", {})
+    if shared:
+        differing = [f"not {one}" for one in shared if members.get(one) != shared[one]]
+        parts.append(", ".join([f"members of {source}", *differing]))
+        members = {one: own for one, own in members.items() if shared.get(one) != own}
+
+    constructor = members.pop("__init__", [])
+    attributes = [f"attribute {member}" for member, signature in members.items() if not signature]
+    yield f"python {name}", [*constructor, *attributes, *parts]
+    yield from ((f"python {name}.{member}", found) for member, found in members.items() if found)
+
+
+def _describe_members(cls: type) -> Interface:
+    """Return the signature of the constructor and of each method, and [] for each attribute."""
+    own = [base for base in cls.__mro__ if base.__module__.startswith("pgq_sql")]
+    names = {member for base in own for member in _members(base)}
+    if inspect.isfunction(inspect.getattr_static(cls, "__init__")):
+        names.add("__init__")
+    values = {name: getattr(cls, name, None) for name in sorted(names)}
+    return {name: _signature(one) if inspect.isroutine(one) else [] for name, one in values.items()}
 
 
 def _members(cls: type) -> set[str]:
@@ -81,42 +111,42 @@ def _members(cls: type) -> set[str]:
 def _signature(function: Callable[..., object]) -> list[str]:
     inner = inspect.unwrap(function)
     is_async = inspect.iscoroutinefunction(inner) or inspect.isasyncgenfunction(inner)
-    lines = ["async def" if is_async else "def"]
+    parts = ["async def" if is_async else "def"]
     parameters = [p for p in inspect.signature(function).parameters.values() if p.name != "self"]
     for position, p in enumerate(parameters, 1):
         if p.name.startswith("_") and p.default is not p.empty:
             continue
         if p.kind in (p.VAR_POSITIONAL, p.VAR_KEYWORD):
-            lines.append(p.kind.description)
+            parts.append(p.kind.description)
         elif p.kind is p.KEYWORD_ONLY:
-            lines.append(f"keyword {p.name} {_default(p.default, p.default is p.empty)}")
+            parts.append(p.name + _default(p.default, p.default is p.empty))
         else:
             name = "(positional only)" if p.kind is p.POSITIONAL_ONLY else p.name
-            lines.append(f"argument {position} {name} {_default(p.default, p.default is p.empty)}")
-    return lines
+            parts.append(f"{position} {name}{_default(p.default, p.default is p.empty)}")
+    return parts
 
 
 def describe_command(name: str, command: Any) -> Entries:
     """Describe a command and its subcommands."""
-    lines = []
+    parts = []
     position = 0
     for p in command.params:
         if p.param_type_name == "argument":
             position += 1
             labels = [f"argument {position}"]
         else:
-            kind = "flag" if p.is_flag else "option"
-            labels = [f"{kind} {spelling}" for spelling in (*p.opts, *p.secondary_opts)]
+            value = "" if p.is_flag else " VALUE"
+            labels = [spelling + value for spelling in (*p.opts, *p.secondary_opts)]
         for label in labels:
-            lines.append(f"{label} {_default(p.default, p.required)}")
+            parts.append(label + _default(p.default, p.required))
             if p.multiple or p.nargs == -1:
-                lines.append(f"{label} repeats")
+                parts.append(f"{label} repeats")
             if p.envvar:
-                lines.append(f"{label} reads {p.envvar}")
-    yield f"command {name}", lines
+                parts.append(f"{label} reads {p.envvar}")
+    yield f"command {name}", parts
     for word, subcommand in sorted(getattr(command, "commands", {}).items()):
         yield from describe_command(f"{name} {word}", subcommand)
 
 
 def _default(value: object, required: bool) -> str:
-    return "(required)" if required else "= " + re.sub(r" at 0x\w+", "", repr(value))
+    return REQUIRED if required else " = " + re.sub(r" at 0x\w+", "", repr(value))

@@ -12,6 +12,10 @@ from pgq_sql import Client
 from pgq_sql.testing import drain
 
 from .sample_tasks import CALLS, VARIADIC, echo_tasks
+from .text import RECORD
+
+FOLDER = RECORD.parent
+"""Has a folder of samples for each release, named after the package's version."""
 
 # Retention periods and deadlines are long, so that nothing in a sample expires. Every job stays
 # stored, so the ids have no gaps.

@@ -9,15 +9,17 @@ from functools import partial
 import pytest
 
 from interface.sample_tasks import CALLS, VARIADIC, echo_tasks
-from interface.samples import run_tasks
-from interface.text import FOLDER, version_numbers
+from interface.samples import FOLDER, run_tasks
 from pgq_sql import Client
 from pgq_sql.testing import drain
 from support.commands.cli import pgq, pgq_json
 
-OLDEST, *INTERMEDIATE, LATEST = sorted(
-    (path for path in FOLDER.iterdir() if path.is_dir()), key=lambda one: version_numbers(one.name)
-)
+
+def release_of(folder):
+    return tuple(map(int, folder.name.split(".")))
+
+
+OLDEST, *INTERMEDIATE, LATEST = sorted(FOLDER.glob("*.*.*"), key=release_of)
 
 pytestmark = pytest.mark.parametrize(
     "folder",
@@ -107,7 +109,7 @@ def test_imported_steps_and_group_limits_apply(folder, database):
 
 
 def test_imported_waits_limits_and_dead_trees_apply(folder, database):
-    if version_numbers(folder.name) < (0, 4):
+    if release_of(folder) < (0, 4):
         pytest.skip("the release did not store these")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     with Client(database) as client:
@@ -124,7 +126,7 @@ def test_imported_waits_limits_and_dead_trees_apply(folder, database):
 
 
 def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
-    if version_numbers(folder.name) < (0, 5):
+    if release_of(folder) < (0, 5):
         pytest.skip("the release did not store these")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     with Client(database) as client:
@@ -144,7 +146,7 @@ def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
 
 
 def test_an_imported_retry_state_applies(folder, database):
-    if version_numbers(folder.name) < (0, 7):
+    if release_of(folder) < (0, 7):
         pytest.skip("the release had no retry state")
     pgq_json(database, "import", str(folder / "export.jsonl"))
     assert "syncs" in pgq(database, "jobs", "--state", "retrying").out
@@ -177,6 +179,6 @@ def test_tasks_get_their_arguments_and_callers_their_results(folder, client, con
 
 
 def test_tasks_store_what_the_release_stored(folder, database):
-    """The release's workers and callers can then read the jobs of this package."""
+    """The format of task jobs is public, and the previous package reads it during a rollout."""
     stored = list(map(json.loads, run_tasks(database)))
     assert [sample for sample in read(folder / "tasks.jsonl") if sample not in stored] == []
