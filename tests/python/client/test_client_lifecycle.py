@@ -385,3 +385,18 @@ class TestInspect:
 def test_invalid_argument(shared_client, call):
     with pytest.raises(pgq_sql.InvalidArgument):
         call(shared_client)
+
+
+def test_a_poll_can_expect_the_commit_of_an_open_producer(client, connect):
+    client.enqueue("q", conn=connect(autocommit=False))
+    assert [poll.due_in for poll in client.poll_queues(["q"])] == [None]
+    (poll,) = client.poll_queues_expecting_commits(["q"])
+    assert timedelta(0) < poll.due_in <= timedelta(seconds=0.5)
+
+
+def test_a_publish_is_rejected_while_another_shard_subscribes(client):
+    client.set_remote_subscriptions(1, ["orders.#"])
+    with pytest.raises(pgq_sql.InvalidState):
+        client.publish("orders.paid")
+    client.set_remote_subscriptions(1, [])
+    assert client.publish("orders.paid") == 0
