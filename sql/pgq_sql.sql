@@ -2126,8 +2126,8 @@ comment on column dead_scan.waits is
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
 -- _history_indexes lists a further index of each.
 --
--- Since release 0003, restore_data also has the keys that _start_of_done reads, even for an acked
--- job. A new column, or a new comment, would need a lock on the table during the upgrade.
+-- restore_data also has the keys that _start_of_done reads, even for an acked job. A new column, or
+-- a new comment, would need a lock on the table during an upgrade.
 --
 -- There is no check constraint, because each ack would parse it again.
 create table done_job (
@@ -3498,8 +3498,8 @@ comment on function _setting_name is 'Private: returns the name of a session set
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No rows are left once the bytes are spent. A call that began under an earlier release has
---         no budget, and is limited only by its own arguments.
+-- Notes:  No rows are left once the bytes are spent. alter_queue unparks jobs without a budget,
+--         and is limited only by the arguments that it passes.
 create or replace function _budget_left(task text, out n integer, out bytes bigint)
 language plpgsql
 stable
@@ -5510,7 +5510,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The router of package 0.2 calls this function on each shard.
+-- Notes:  The router's installer calls this function on each shard.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
 language sql
@@ -5735,7 +5735,7 @@ comment on function _first_bit is 'Private: returns the position of the lowest s
 -- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
 --         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
 --         excludes both. A lookup in pg_timezone_names would take about 50 ms.
---         UTC needs no database. Release 0001 accepts offsets that it lacks, such as Etc/GMT+05.
+--         UTC needs no database. Stored schedules can have offsets that it lacks, as Etc/GMT+05.
 create or replace function _named_zone(timezone text)
 returns text
 language sql
@@ -6102,8 +6102,8 @@ comment on function _due_before_wait is 'Private: returns the run time that a jo
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are fields of the record. _export_records writes -infinity. Releases 0001
---         and 0002 mark only the leases whose end they have overwritten; see _lease_end.
+-- Notes:  The arguments are fields of the record. _export_records writes -infinity. An export of
+--         release 0002 can have enqueued_at instead; see _lease_end.
 create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
 returns boolean
 language sql
@@ -6495,8 +6495,8 @@ comment on function _lane_has_side_rows is 'Private: returns whether the claims 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Under max_running or rate_limit, releases 0001 and 0002 overwrite an expired lease_until
---         with enqueued_at. Such a row remains until a sweep recovers the job.
+-- Notes:  A lease that expired under release 0001 or 0002 can have enqueued_at as its lease_until,
+--         until a sweep recovers the job. A migration cannot correct it, because the end is lost.
 create or replace function _lease_end(j job)
 returns timestamptz
 language sql
@@ -8452,7 +8452,8 @@ comment on function _open_write_budget is 'Private: opens the budget for the job
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A call that began under an earlier release has no budget, and gets 1,000 for each step.
+-- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or dependency
+--         during that claim, the result is 1,000 until _reserve_writes sets a limit.
 create or replace function _writes_left()
 returns bigint
 language sql
@@ -10789,8 +10790,7 @@ comment on function _remove_drained_lanes is 'Private: removes up to n lanes of 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue, or
---         if a transaction that spans an upgrade still ran the _add_lane of release 0001.
+-- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue.
 create or replace function _restore_queue_lanes(queue_id bigint)
 returns void
 language plpgsql
@@ -13549,20 +13549,6 @@ $$;
 
 comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane. It serves the round robin of _rotate_groups.';
 
--- _limits_lock_key_0003: returns the key that release 0003 uses for a queue's parking lock.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A transaction that began before the upgrade can still hold it. Claims also lock the group
---         of keyless jobs with this key, so callers only test it and never keep it.
-create or replace function _limits_lock_key_0003(queue_id bigint)
-returns bigint
-language sql
-stable
-return _group_lock_key(queue_id, '');
-
-comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
-
 -- _try_share_limits: keeps the limits of a queue from being lifted until the transaction ends.
 -- Returns false if another transaction may be lifting them.
 --
@@ -13575,8 +13561,7 @@ create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
 volatile
-return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id))
-  and _lock_is_shareable(_limits_lock_key_0003(queue_id));
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));
 
 comment on function _try_share_limits is 'Private: keeps the limits of a queue from being lifted until the transaction ends. Returns false if another transaction may be lifting them.';
 
@@ -15058,7 +15043,7 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] := _deferred_link_flags();
+  before constant bigint[] := _pending_link_flags();
 begin
   if job_id = any (before) then
     return false;
@@ -15069,18 +15054,6 @@ end
 $$;
 
 comment on function _defer_link_flag is 'Private: schedules _flag_linked for a job at commit. It returns false if that is already scheduled.';
-
--- _deferred_link_flags: returns the jobs that _defer_link_flag has recorded, or null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _deferred_link_flags()
-returns bigint[]
-language sql
-stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
-
-comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
 
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
@@ -15302,14 +15275,13 @@ comment on function _has_outlasted_children is 'Private: returns whether a job h
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Every ack makes this test, so it does not parse the lists. While it is true, a job can
+-- Notes:  Every ack makes this test, so it does not parse the list. While it is true, a job can
 --         have links although its `linked` flag is not set.
 create or replace function _has_pending_link_flags()
 returns boolean
 language sql
 stable
-return concat(
-  current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
+return (current_setting(_setting_name('links'), true) <> '') is true;
 
 comment on function _has_pending_link_flags is 'Private: returns whether _pending_link_flags has any job.';
 
@@ -15348,7 +15320,7 @@ comment on function _has_unmet_deps is 'Private: returns whether an unfinished o
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  _supersede marks only the job that had the id, as release 0005 did.
+-- Notes:  _supersede marks only the job that had the id, and not its descendants.
 create or replace function _is_superseded(job_id bigint)
 returns boolean
 language plpgsql
@@ -15599,6 +15571,19 @@ end
 $$;
 
 comment on function _park_dependents is 'Private: parks those of the jobs that have an unfinished child or dependency.';
+
+-- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it.
+create or replace function _pending_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
 
 -- _record_link_outcome: records the outcome of ended jobs in their links and unparks dependents.
 -- ids must ascend; results and errors parallel ids.
@@ -15942,7 +15927,7 @@ $$;
 
 comment on function _restore_links is 'Private: reconnects redriven jobs to their parents, dependents and prerequisites.';
 
--- _set_deferred_link_flags: sets the result of _deferred_link_flags for this transaction.
+-- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -15952,7 +15937,7 @@ language sql
 volatile
 return set_config(_setting_name('links'), array_to_string(ids, ','), true);
 
-comment on function _set_deferred_link_flags is 'Private: sets the result of _deferred_link_flags for this transaction.';
+comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
 
 -- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
@@ -16068,7 +16053,7 @@ comment on function _unpark_batch is 'Private: the number of a job''s dependents
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
 -- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
---         an import or an earlier release has no first id, and covers all dependents.
+--         an import, or one stored before release 0003, has no first id and covers all dependents.
 --         The budget is charged for the unparked jobs, but at least for a quarter of the links.
 create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
 returns bigint
@@ -16310,21 +16295,6 @@ end
 $$;
 
 comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
-
--- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it. A
---         transaction that began under release 0001 may have ids in that release's setting.
-create or replace function _pending_link_flags()
-returns bigint[]
-language sql
-stable
-return _deferred_link_flags()
-  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
-
-comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
 
 -- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
@@ -16632,8 +16602,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  changing constant boolean := not (_lock_is_shareable(_group_limits_lock_key(queue_id))
-    and _lock_is_shareable(_limits_lock_key_0003(queue_id)));
+  changing constant boolean := not _lock_is_shareable(_group_limits_lock_key(queue_id));
   clock constant timestamptz := _now();
   groups constant text[] := array(select distinct k.key from unnest(keys) k (key));
   target queue;
@@ -16770,16 +16739,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  old_key constant bigint := _limits_lock_key_0003(target.id);
   clock timestamptz;
   woke boolean;
 begin
   -- test point: wake groups lock
   perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
-  -- Wait for claims of release 0003 that have postponed jobs. Only they keep the old key shared.
-  if not _lock_is_free(old_key) and _lock_is_shareable(old_key) then
-    perform pg_advisory_lock(old_key), pg_advisory_unlock(old_key);
-  end if;
   clock := _now();
   woke := _wake_postponed_jobs(target.id, key, clock);
   if key is null then
@@ -18604,12 +18568,10 @@ begin
   update replacement r set settings = null, job_row = null where r.ctid = latest;
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
-  -- A call that began under release 0002 has stored its intervals as they were given.
   perform _add_job(target, row(
-    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
-    _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
-    _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
-    c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
+    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, c.visibility_timeout, c.expires_in,
+    c.retry_backoff, c.retry_factor, c.retry_delay, c.retry_max_delay, c.retry_jitter, c.group_key,
+    c.key, c.dedup_mode, c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
     and not exists (
       select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));
@@ -22180,8 +22142,7 @@ $comment$;
 --
 -- Locks:  the job's row, FOR NO KEY UPDATE with an error and otherwise FOR KEY SHARE; its row of
 --         retry_state, for which it can wait for a sweep; as _record_errors.
--- Raises: 22023 for a null job_id or token or an invalid number; JQ007 if the state is too large;
---         JQ006 after a downgrade.
+-- Raises: 22023 for a null job_id or token or an invalid number; JQ007 if the state is too large.
 create or replace function save_retry_state(
   job_id bigint,
   token bigint,
@@ -22251,11 +22212,6 @@ begin
   values (job_id, _now() + interval '10 minutes', retries, failures, state)
   on conflict on constraint retry_state_pkey do update
   set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
-  if schema_version() < '0007' then
-    -- A downgrade that found no such state has committed since this call began.
-    raise exception 'the schema was downgraded to a release without retry states'
-      using errcode = 'JQ006';
-  end if;
   return 'saved';
 end
 $$;
@@ -23961,7 +23917,7 @@ declare
   item record;
   changed text[] := array[]::text[];
 begin
-  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
+  -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
   if name_is_shared then
@@ -24641,8 +24597,8 @@ comment on function _publish_each is 'Private: enqueues a published job in one q
 --
 -- Locks:  none.
 -- Raises: JQ004.
--- Notes:  A router publishes on every shard. It is recognized by its application_name, which the
---         routers of every release set. This prevents a mistake, and is not an access check.
+-- Notes:  A router publishes on every shard. It is recognized by its application_name. This
+--         prevents a mistake, and is not an access check.
 create or replace function _reject_remote_topic(topic text)
 returns void
 language plpgsql
@@ -25101,11 +25057,6 @@ begin
   then
     insert into job_wait (job_id, name, signals, sleep)
     values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
-    if schema_version() < '0004' then
-      -- A downgrade has committed since this call began.
-      raise exception 'the schema was downgraded to a release without wait_for_any'
-        using errcode = 'JQ006';
-    end if;
   end if;
 end
 $$;
@@ -25237,7 +25188,7 @@ comment on function _end_wait is 'Private: records the outcome of a wait and the
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
 -- Raises: JQ007 if the value, or all values of the job, are too large; JQ008 for too many rows;
---         JQ004 for the name of a failed step; JQ006 after a downgrade.
+--         JQ004 for the name of a failed step.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -25293,9 +25244,6 @@ begin
   on conflict on constraint job_step_pkey do nothing;
   if not found then
     return false;
-  elsif schema_version() < '0003' then
-    -- A downgrade that found no steps has committed since this call began.
-    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
   elsif not is_signal and exists (
     select from step_failure f
     where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
@@ -27529,7 +27477,7 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
-      -- Release 0003 kept the run time of a wait, which is no delay.
+      -- A job stored or exported by release 0003 can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
@@ -27628,7 +27576,7 @@ comment on function _replayed_id is 'Private: returns the id that the job of a d
 -- Locks:  the dead_job rows (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
---         imported after it, and because releases before 0004 left such rows.
+--         imported after it.
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -29986,7 +29934,7 @@ comment on function _error_message is 'Private: returns the message of an error,
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
---         steps do not count, because release 0006 documents that their jobs are not retrying.
+--         steps do not count, because their jobs are documented as not retrying.
 create or replace function _released_failures(job_id bigint)
 returns integer
 language plpgsql
@@ -30625,7 +30573,7 @@ begin
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
         from (
           select case
@@ -31205,7 +31153,7 @@ comment on function _task_of is 'Private: returns the header `task` of a live jo
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Workers before package 0.5 stored no causes, so their errors had this pattern.
+-- Notes:  A filter with this pattern selects the jobs with any causes.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
 --         strpos spares most patterns the regular expression, which is much slower.
 create or replace function _without_causes(pattern text)
@@ -32080,8 +32028,8 @@ comment on function _unambiguous_pattern is 'Private: returns a pattern with whi
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No result of _error_pattern has a digit. A filter with such a pattern, which releases
---         before 0005 returned, can therefore be recognized and select the same jobs as then.
+-- Notes:  No result of _error_pattern has a digit. A filter can therefore tell <1 address> from the
+--         text of an error, and also accept a pattern that spells out an address.
 create or replace function _error_group(error text)
 returns text
 language sql
@@ -33705,14 +33653,14 @@ declare
   settings queue;
 begin
   select * into settings from queue q where q.version = ended.settings;
-  -- Release 0003 kept the run time of a wait.
+  -- A job stored or exported by release 0003 can have the run time of a wait.
   restored.run_at := _due_before_wait(restored.id, restored.run_at);
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
-  -- Release 0001 stored no restore_data.
+  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
@@ -37256,7 +37204,7 @@ comment on function _check_import is 'Private: checks that the records of an imp
 -- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue,
 --         or if a pause has an end, which the move's own pause would replace.
 -- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
---         Later releases must keep them, because an older package may run the move.
+--         The next release must keep them, because the previous package may run the move.
 create or replace function _check_move(queues text[])
 returns bigint[]
 language plpgsql
@@ -37589,7 +37537,7 @@ comment on function _delete_moved_schedules is 'Private: deletes the schedules o
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
---         error record; see _import_expired_leases. Release 0002 would reject a new field.
+--         error record; see _import_expired_leases.
 --         A postponed job is exported as due. The first claim after the import holds its group.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
@@ -38273,7 +38221,6 @@ comment on function _import_queues is 'Private: inserts the queue records of an 
 --
 -- Locks:  the rows that it writes.
 -- Raises: JQ004 if a schedule with one of the names exists.
--- Notes:  An export from release 0002 has no owners or declarations.
 create or replace function _import_schedules(exported jsonb)
 returns void
 language plpgsql
@@ -40957,7 +40904,7 @@ begin
     ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
     ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
-  -- The count is n, because older callers repeat while any count reaches n.
+  -- The count is n, so that a caller can also repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
@@ -41949,7 +41896,7 @@ begin
       -- Of the workers that started since the rollout began, only later ones are still running.
       select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
         -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        -- the schedule. A declaration stored before release 0009 has not advanced changed_at.
         and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
       from workers w
       where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
@@ -42010,10 +41957,9 @@ begin
   select 'warning', 'commits wait for NOTIFY', 'server',
     format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
       round(total::numeric / samples), round(extract(epoch from samples * pause))),
-    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
-      'Python workers to 0.10 or later, or call wait_advice in your own consumers, or set '
-      'notify => false on their queues. Also look for a frozen worker, other programs that send '
-      'NOTIFY, and an absent synchronous standby.';
+    'Transactions that notify commit one at a time, in all databases of the server. Call '
+      'wait_advice in your own consumers, or set notify => false on their queues. Also look for a '
+      'frozen worker, other programs that send NOTIFY, and an absent synchronous standby.';
 end
 $$;
 
@@ -42374,9 +42320,9 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. ' || case o.state
+    case o.state
       -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a current worker or call '
+      when 'declared' then 'To restore the declared schedule, restart a worker or call '
         'declare_schedules.'
       else format('The application no longer declares the schedule. Unless someone else needs it, '
         'run: select %I.unschedule(%L);', current_schema(), s.name) end
@@ -47492,8 +47438,8 @@ begin
     if options -> 'defer_maintenance' = 'true' then
       perform _set_deferred_maintenance(true);
     end if;
-    -- If n is 0, only the first branch rejects a missing queue. Released versions do not reject it
-    -- in a call with max_bytes.
+    -- If n is 0, only the first branch rejects a missing queue. A call with max_bytes then only
+    -- settles, even if the queue was dropped.
     if has_one_queue and (n > 0 or max_bytes is null) then
       return query
       select 'claimed', 1::bigint, c.*
@@ -47623,6 +47569,26 @@ return coalesce(
     else _version_timeout(j.settings) end);
 
 comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _limits_lock_key_0003(queue_id bigint)
+returns bigint
+language sql
+stable
+return _group_lock_key(queue_id, '');
+
+create or replace function _deferred_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+
+comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -7,8 +7,8 @@
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
 -- _history_indexes lists a further index of each.
 --
--- Since release 0003, restore_data also has the keys that _start_of_done reads, even for an acked
--- job. A new column, or a new comment, would need a lock on the table during the upgrade.
+-- restore_data also has the keys that _start_of_done reads, even for an acked job. A new column, or
+-- a new comment, would need a lock on the table during an upgrade.
 --
 -- There is no check constraint, because each ack would parse it again.
 create table done_job (

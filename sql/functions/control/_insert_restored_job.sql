@@ -22,14 +22,14 @@ declare
   settings queue;
 begin
   select * into settings from queue q where q.version = ended.settings;
-  -- Release 0003 kept the run time of a wait.
+  -- A job stored or exported by release 0003 can have the run time of a wait.
   restored.run_at := _due_before_wait(restored.id, restored.run_at);
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
-  -- Release 0001 stored no restore_data.
+  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;

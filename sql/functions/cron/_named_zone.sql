@@ -5,7 +5,7 @@
 -- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
 --         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
 --         excludes both. A lookup in pg_timezone_names would take about 50 ms.
---         UTC needs no database. Release 0001 accepts offsets that it lacks, such as Etc/GMT+05.
+--         UTC needs no database. Stored schedules can have offsets that it lacks, as Etc/GMT+05.
 create or replace function _named_zone(timezone text)
 returns text
 language sql

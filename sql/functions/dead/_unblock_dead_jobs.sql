@@ -4,7 +4,7 @@
 -- Locks:  the dead_job rows (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
---         imported after it, and because releases before 0004 left such rows.
+--         imported after it.
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
 returns void
 language plpgsql

@@ -10,7 +10,7 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] := _deferred_link_flags();
+  before constant bigint[] := _pending_link_flags();
 begin
   if job_id = any (before) then
     return false;

@@ -2,11 +2,10 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Every ack makes this test, so it does not parse the lists. While it is true, a job can
+-- Notes:  Every ack makes this test, so it does not parse the list. While it is true, a job can
 --         have links although its `linked` flag is not set.
 create or replace function _has_pending_link_flags()
 returns boolean
 language sql
 stable
-return concat(
-  current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
+return (current_setting(_setting_name('links'), true) <> '') is true;

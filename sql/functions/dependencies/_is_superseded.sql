@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  _supersede marks only the job that had the id, as release 0005 did.
+-- Notes:  _supersede marks only the job that had the id, and not its descendants.
 create or replace function _is_superseded(job_id bigint)
 returns boolean
 language plpgsql

@@ -1,4 +1,4 @@
--- _set_deferred_link_flags: sets the result of _deferred_link_flags for this transaction.
+-- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
 --
 -- Locks:  none.
 -- Raises: nothing.

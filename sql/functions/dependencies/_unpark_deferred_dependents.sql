@@ -4,7 +4,7 @@
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
 -- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
---         an import or an earlier release has no first id, and covers all dependents.
+--         an import, or one stored before release 0003, has no first id and covers all dependents.
 --         The budget is charged for the unparked jobs, but at least for a quarter of the links.
 create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
 returns bigint

@@ -33,7 +33,7 @@ begin
       -- Of the workers that started since the rollout began, only later ones are still running.
       select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
         -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        -- the schedule. A declaration stored before release 0009 has not advanced changed_at.
         and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
       from workers w
       where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at

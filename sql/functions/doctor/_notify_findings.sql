@@ -47,9 +47,8 @@ begin
   select 'warning', 'commits wait for NOTIFY', 'server',
     format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
       round(total::numeric / samples), round(extract(epoch from samples * pause))),
-    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
-      'Python workers to 0.10 or later, or call wait_advice in your own consumers, or set '
-      'notify => false on their queues. Also look for a frozen worker, other programs that send '
-      'NOTIFY, and an absent synchronous standby.';
+    'Transactions that notify commit one at a time, in all databases of the server. Call '
+      'wait_advice in your own consumers, or set notify => false on their queues. Also look for a '
+      'frozen worker, other programs that send NOTIFY, and an absent synchronous standby.';
 end
 $$;

@@ -51,9 +51,9 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. ' || case o.state
+    case o.state
       -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a current worker or call '
+      when 'declared' then 'To restore the declared schedule, restart a worker or call '
         'declare_schedules.'
       else format('The application no longer declares the schedule. Unless someone else needs it, '
         'run: select %I.unschedule(%L);', current_schema(), s.name) end

@@ -17,8 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  changing constant boolean := not (_lock_is_shareable(_group_limits_lock_key(queue_id))
-    and _lock_is_shareable(_limits_lock_key_0003(queue_id)));
+  changing constant boolean := not _lock_is_shareable(_group_limits_lock_key(queue_id));
   clock constant timestamptz := _now();
   groups constant text[] := array(select distinct k.key from unnest(keys) k (key));
   target queue;

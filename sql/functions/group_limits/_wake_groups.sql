@@ -18,16 +18,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  old_key constant bigint := _limits_lock_key_0003(target.id);
   clock timestamptz;
   woke boolean;
 begin
   -- test point: wake groups lock
   perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
-  -- Wait for claims of release 0003 that have postponed jobs. Only they keep the old key shared.
-  if not _lock_is_free(old_key) and _lock_is_shareable(old_key) then
-    perform pg_advisory_lock(old_key), pg_advisory_unlock(old_key);
-  end if;
   clock := _now();
   woke := _wake_postponed_jobs(target.id, key, clock);
   if key is null then

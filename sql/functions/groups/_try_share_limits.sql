@@ -10,5 +10,4 @@ create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
 volatile
-return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id))
-  and _lock_is_shareable(_limits_lock_key_0003(queue_id));
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));

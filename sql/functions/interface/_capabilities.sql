@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The router of package 0.2 calls this function on each shard.
+-- Notes:  The router's installer calls this function on each shard.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
 language sql

@@ -3,8 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are fields of the record. _export_records writes -infinity. Releases 0001
---         and 0002 mark only the leases whose end they have overwritten; see _lease_end.
+-- Notes:  The arguments are fields of the record. _export_records writes -infinity. An export of
+--         release 0002 can have enqueued_at instead; see _lease_end.
 create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
 returns boolean
 language sql

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Under max_running or rate_limit, releases 0001 and 0002 overwrite an expired lease_until
---         with enqueued_at. Such a row remains until a sweep recovers the job.
+-- Notes:  A lease that expired under release 0001 or 0002 can have enqueued_at as its lease_until,
+--         until a sweep recovers the job. A migration cannot correct it, because the end is lost.
 create or replace function _lease_end(j job)
 returns timestamptz
 language sql

@@ -2,8 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue, or
---         if a transaction that spans an upgrade still ran the _add_lane of release 0001.
+-- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue.
 create or replace function _restore_queue_lanes(queue_id bigint)
 returns void
 language plpgsql

@@ -60,7 +60,7 @@ begin
     ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
     ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
-  -- The count is n, because older callers repeat while any count reaches n.
+  -- The count is n, so that a caller can also repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;

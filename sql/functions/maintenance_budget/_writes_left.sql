@@ -2,7 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A call that began under an earlier release has no budget, and gets 1,000 for each step.
+-- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or dependency
+--         during that claim, the result is 1,000 until _reserve_writes sets a limit.
 create or replace function _writes_left()
 returns bigint
 language sql

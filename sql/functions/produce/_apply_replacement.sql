@@ -26,12 +26,10 @@ begin
   update replacement r set settings = null, job_row = null where r.ctid = latest;
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
-  -- A call that began under release 0002 has stored its intervals as they were given.
   perform _add_job(target, row(
-    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
-    _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
-    _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
-    c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
+    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, c.visibility_timeout, c.expires_in,
+    c.retry_backoff, c.retry_factor, c.retry_delay, c.retry_max_delay, c.retry_jitter, c.group_key,
+    c.key, c.dedup_mode, c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
     and not exists (
       select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));

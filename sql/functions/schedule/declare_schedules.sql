@@ -29,7 +29,7 @@ declare
   item record;
   changed text[] := array[]::text[];
 begin
-  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
+  -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
   if name_is_shared then

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No result of _error_pattern has a digit. A filter with such a pattern, which releases
---         before 0005 returned, can therefore be recognized and select the same jobs as then.
+-- Notes:  No result of _error_pattern has a digit. A filter can therefore tell <1 address> from the
+--         text of an error, and also accept a pattern that spells out an address.
 create or replace function _error_group(error text)
 returns text
 language sql

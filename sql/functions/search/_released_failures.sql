@@ -3,7 +3,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
---         steps do not count, because release 0006 documents that their jobs are not retrying.
+--         steps do not count, because their jobs are documented as not retrying.
 create or replace function _released_failures(job_id bigint)
 returns integer
 language plpgsql

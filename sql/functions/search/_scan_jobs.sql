@@ -159,7 +159,7 @@ begin
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
         from (
           select case

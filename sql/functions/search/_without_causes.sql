@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Workers before package 0.5 stored no causes, so their errors had this pattern.
+-- Notes:  A filter with this pattern selects the jobs with any causes.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
 --         strpos spares most patterns the regular expression, which is much slower.
 create or replace function _without_causes(pattern text)

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No rows are left once the bytes are spent. A call that began under an earlier release has
---         no budget, and is limited only by its own arguments.
+-- Notes:  No rows are left once the bytes are spent. alter_queue unparks jobs without a budget,
+--         and is limited only by the arguments that it passes.
 create or replace function _budget_left(task text, out n integer, out bytes bigint)
 language plpgsql
 stable

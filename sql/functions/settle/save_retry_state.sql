@@ -2,8 +2,7 @@
 --
 -- Locks:  the job's row, FOR NO KEY UPDATE with an error and otherwise FOR KEY SHARE; its row of
 --         retry_state, for which it can wait for a sweep; as _record_errors.
--- Raises: 22023 for a null job_id or token or an invalid number; JQ007 if the state is too large;
---         JQ006 after a downgrade.
+-- Raises: 22023 for a null job_id or token or an invalid number; JQ007 if the state is too large.
 create or replace function save_retry_state(
   job_id bigint,
   token bigint,
@@ -73,11 +72,6 @@ begin
   values (job_id, _now() + interval '10 minutes', retries, failures, state)
   on conflict on constraint retry_state_pkey do update
   set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
-  if schema_version() < '0007' then
-    -- A downgrade that found no such state has committed since this call began.
-    raise exception 'the schema was downgraded to a release without retry states'
-      using errcode = 'JQ006';
-  end if;
   return 'saved';
 end
 $$;

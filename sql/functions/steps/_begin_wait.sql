@@ -40,11 +40,6 @@ begin
   then
     insert into job_wait (job_id, name, signals, sleep)
     values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
-    if schema_version() < '0004' then
-      -- A downgrade has committed since this call began.
-      raise exception 'the schema was downgraded to a release without wait_for_any'
-        using errcode = 'JQ006';
-    end if;
   end if;
 end
 $$;

@@ -3,7 +3,7 @@
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
 -- Raises: JQ007 if the value, or all values of the job, are too large; JQ008 for too many rows;
---         JQ004 for the name of a failed step; JQ006 after a downgrade.
+--         JQ004 for the name of a failed step.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -59,9 +59,6 @@ begin
   on conflict on constraint job_step_pkey do nothing;
   if not found then
     return false;
-  elsif schema_version() < '0003' then
-    -- A downgrade that found no steps has committed since this call began.
-    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
   elsif not is_signal and exists (
     select from step_failure f
     where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: JQ004.
--- Notes:  A router publishes on every shard. It is recognized by its application_name, which the
---         routers of every release set. This prevents a mistake, and is not an access check.
+-- Notes:  A router publishes on every shard. It is recognized by its application_name. This
+--         prevents a mistake, and is not an access check.
 create or replace function _reject_remote_topic(topic text)
 returns void
 language plpgsql

@@ -4,7 +4,7 @@
 -- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue,
 --         or if a pause has an end, which the move's own pause would replace.
 -- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
---         Later releases must keep them, because an older package may run the move.
+--         The next release must keep them, because the previous package may run the move.
 create or replace function _check_move(queues text[])
 returns bigint[]
 language plpgsql

@@ -5,7 +5,7 @@
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
---         error record; see _import_expired_leases. Release 0002 would reject a new field.
+--         error record; see _import_expired_leases.
 --         A postponed job is exported as due. The first claim after the import holds its group.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text

@@ -2,7 +2,6 @@
 --
 -- Locks:  the rows that it writes.
 -- Raises: JQ004 if a schedule with one of the names exists.
--- Notes:  An export from release 0002 has no owners or declarations.
 create or replace function _import_schedules(exported jsonb)
 returns void
 language plpgsql
