@@ -1,9 +1,9 @@
 """Build the files for migration tools in sql/plain from migrations/releases.
 
-When a release is frozen, sql/plain gets its installation and the upgrade from the release before
-it, which has only the changed definitions. The upgrade files of earlier releases stay as they are.
---check fails if the current release is frozen and its files are out of date. --archive writes an
-archive with the installation of the current release and the complete upgrades to it from all
+sql/plain has two files of the last frozen release: its installation, and the upgrade from the
+release before it, which has only the changed definitions. Any other file is deleted. --check fails
+if there is one, or if the current release is frozen and its files are out of date. --archive writes
+an archive with the installation of the current release and the complete upgrades to it from all
 earlier ones.
 """
 
@@ -73,14 +73,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.archive:
         print(f"wrote {archive(options.archive)}")
         return 0
-    if not build_sql.is_frozen(ROOT):
-        return 0
-    wanted = release_files()
-    if wanted.items() <= {path.name: path.read_bytes() for path in PLAIN.glob("*")}.items():
+    present = {path.name: path.read_bytes() for path in PLAIN.glob("*.sql")}
+    if build_sql.is_frozen(ROOT):
+        wanted = release_files()
+    else:
+        # The files of the previous release stay as its own installer wrote them.
+        wanted = {name: (PLAIN / name).read_bytes() for name in map(_name, (BASE, EARLIER[-2]))}
+    if wanted == present:
         return 0
     if options.check:
-        print("out of date: sql/plain. Run: make freeze", file=sys.stderr)
+        print("out of date: sql/plain. Run: python tools/build_plain_sql.py", file=sys.stderr)
         return 1
+    for name in present.keys() - wanted.keys():
+        (PLAIN / name).unlink()
     write(PLAIN, wanted)
     print("wrote sql/plain")
     return 0

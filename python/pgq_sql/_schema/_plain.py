@@ -67,8 +67,9 @@ end $pgq_sql$;"""
 _UPGRADE_HINT = """case installed
       when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
         'the top of this file.'
-      else format('Run upgrade_from_%s.sql of the archive that make dist builds, or the script '
-        'that this command prints: pgq sql --no-transaction --from %s', installed, installed) end"""
+      else format('Run upgrade_from_%s.sql and the files after it (see '
+        'docs/howto/migration-tools.md), or the script that this command prints: '
+        'pgq sql --no-transaction --from %1$s', installed) end"""
 _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installed)"
 
 

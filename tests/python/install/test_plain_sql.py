@@ -1,6 +1,7 @@
 """The files in sql/plain run through a driver, in the transaction of a migration tool."""
 
 import re
+import shutil
 import sys
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
@@ -9,16 +10,20 @@ import psycopg
 import pytest
 import sqlalchemy
 
+import build_plain_sql
 from pgq_sql._schema import _releases
 from pgq_sql._schema._versions import PACKAGE
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, pgq, psql, run
-from support.install.upgrade import OLDER, PREVIOUS, column, migrate, value
+from support.install.releases import tree
+from support.install.upgrade import OLDER, PREVIOUS, column, migrate, previous_in_ci, value
+from support.pages import text_of
 from support.postgres.servers import ROOT, wait_for_lock
 from support.schema import catalog
 
 INSTALL = plain_sql.install()
 UPGRADE = plain_sql.upgrade()
+GUIDE = "docs/howto/migration-tools.md"
 
 # The first DO block of a session defines the settings of PL/pgSQL.
 SETTINGS = "select name || '=' || setting from pg_settings where name !~ '^plpgsql' order by name"
@@ -116,7 +121,7 @@ def test_an_error_does_not_quote_the_script(old_database, previous):
 
 
 def test_the_psql_script_points_to_these_files(database):
-    assert "a file of sql/plain" in psql(database, "-f", ROOT / "sql/pgq_sql.sql", fails=True).err
+    assert GUIDE in psql(database, "-f", ROOT / "sql/pgq_sql.sql", fails=True).err
 
 
 @pytest.mark.parametrize("release", [NEWEST, "0099"])
@@ -140,7 +145,7 @@ def test_the_error_names_the_file_for_the_installed_release(empty):
     assert catalog.leftovers(empty) == {}
     migrate(empty, "0001")
     for script in (INSTALL, UPGRADE):
-        with pytest.raises(psycopg.Error, match=r"HINT:  Run upgrade_from_0001\.sql"):
+        with pytest.raises(psycopg.Error, match=rf"HINT:  Run upgrade_from_0001\.sql.*{GUIDE}"):
             empty.execute(script)
 
 
@@ -173,6 +178,31 @@ def test_a_removal_can_be_repeated(conn):
     for _ in range(2):
         conn.execute(script)
         assert catalog.leftovers(conn) == {}
+
+
+def test_the_tool_rejects_and_deletes_an_older_file(tmp_path, monkeypatch):
+    folder = shutil.copytree(build_plain_sql.PLAIN, tmp_path / "plain")
+    monkeypatch.setattr(build_plain_sql, "PLAIN", folder)
+    files = {path: path.read_bytes() for path in folder.iterdir()}
+    (folder / "upgrade_from_0003.sql").touch()
+    assert build_plain_sql.main(["--check"]) == 1
+    assert build_plain_sql.main([]) == 0
+    assert {path: path.read_bytes() for path in folder.iterdir()} == files
+    assert len(files) == 2
+
+
+@pytest.mark.parametrize("release", previous_in_ci(OLDER[2:], also="0003"))
+def test_the_files_in_git_upgrade_an_older_release(old_database, previous, conn, tmp_path):
+    tree("0.12")  # Skips the test in a copy without the Git history.
+    (command,) = re.findall(r"(?m)^\$ (git archive .*)$", text_of(GUIDE))
+    repository = run("git", "rev-parse", "--absolute-git-dir").out.strip()
+    run("sh", "-ec", command, cwd=tmp_path, env={"GIT_DIR": repository})
+    files = sorted(tmp_path.glob("sql/plain/upgrade_from_*.sql"))
+    script = b"".join([*(file.read_bytes() for file in files), UPGRADE])
+    previous.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
+    psql(old_database, "--single-transaction", "-f", "-", text=script.decode())
+    assert catalog.read(previous) == catalog.read(conn)
+    assert value(previous, "select payload from pgq_sql.claim('q', 'w')") == 7
 
 
 @pytest.mark.before_release
