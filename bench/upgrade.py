@@ -9,23 +9,20 @@ from dataclasses import fields
 from pathlib import Path
 
 from bench.harness import migration
-from bench.harness.baseline import COMMITS
 from bench.harness.delays import Delays
-from bench.harness.migration import PLAIN_FILES, Plan
+from bench.harness.migration import Plan
 from bench.harness.server import Server
 
 
 def main() -> int:
     """Return 1 if any run had a fault."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--release", choices=COMMITS, default="0001", help="the older release")
-    parser.add_argument("--downgrade", action="store_true", help="migrate to the older release")
+    parser.add_argument("--downgrade", action="store_true", help="migrate to the previous release")
     parser.set_defaults(tool=Plan.tool)
     tools = parser.add_mutually_exclusive_group()
     for name, text in {
         "alembic": "use Alembic instead of pgq migrate",
         "script": "use the output of pgq sql",
-        "files": "use the files of sql/plain",
     }.items():
         tools.add_argument(f"--{name}", dest="tool", action="store_const", const=name, help=text)
     parser.add_argument("--jobs", type=int, default=Plan.jobs, help="queued jobs")
@@ -40,10 +37,6 @@ def main() -> int:
         parser.error("only the temporary server can simulate delays: omit --server")
     if min(options.jobs, options.history) < 0 or min(options.runs, options.seconds) < 1:
         parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")
-    if options.downgrade and options.release == "0001":
-        parser.error("a downgrade to 0001 requires stopped producers and workers")
-    if options.tool == "files" and (options.downgrade or options.release not in PLAIN_FILES):
-        parser.error(f"sql/plain has only the upgrades from {', '.join(PLAIN_FILES)}")
     plan = Plan(**{each.name: getattr(options, each.name) for each in fields(Plan)})
     passed = True
     with ExitStack() as stack:

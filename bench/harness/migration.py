@@ -39,11 +39,9 @@ CALLS: dict[str, LiteralString] = {
 PAUSE = 0.02
 """Seconds between two calls of a session."""
 
-PLAIN_FILES = {
-    file.stem.removeprefix("upgrade_from_"): file
-    for file in sorted(ROOT.glob("sql/plain/upgrade_from_*.sql"))
-}
+PREVIOUS = max(COMMITS)
 
+WORKERS = ["first", "second"]
 WORKER = """
 import logging, sys, time
 import pgq_sql
@@ -62,11 +60,10 @@ CALL_COUNT, FAULTS, DURATION, BEFORE, DURING = "calls", "faults", "duration", "b
 
 @dataclass(frozen=True)
 class Plan:
-    """A migration between an older release and the newest one."""
+    """A migration between the previous release and the newest one."""
 
-    release: str
     downgrade: bool = False
-    tool: Literal["migrate", "alembic", "script", "files"] = "migrate"
+    tool: Literal["migrate", "alembic", "script"] = "migrate"
     jobs: int = 1_000_000
     history: int = 100_000
     seconds: float = 5
@@ -152,15 +149,6 @@ def run_script(server: Server, start: str, end: str) -> None:
         conn.execute(script)
 
 
-def run_plain_files(server: Server, start: str) -> None:
-    """Run the files of `sql/plain` from a release on, each in its own transaction."""
-    with server.connect() as conn:
-        for release, file in PLAIN_FILES.items():
-            if release >= start:
-                with conn.transaction():
-                    conn.execute(file.read_bytes())
-
-
 @contextmanager
 def filled_database(server: Server, release: str, jobs: int, history: int) -> Generator[Connection]:
     """Create a database at a release whose jobs have the ids 1 to `history + jobs`."""
@@ -187,24 +175,24 @@ def filled_database(server: Server, release: str, jobs: int, history: int) -> Ge
             admin.execute(f"drop database {server.name} with (force)".encode())
 
 
-def _measure(server: Server, packages: dict[str, Path], plan: Plan) -> Round:
+def _measure(server: Server, package: Path, plan: Plan) -> Round:
     """Run one migration, print its details and return its figures."""
     jobs, history, seconds = plan.jobs, plan.history, plan.seconds
-    first, last = ("head", plan.release) if plan.downgrade else (plan.release, "head")
+    first, last = ("head", PREVIOUS) if plan.downgrade else (PREVIOUS, "head")
     load = Load(jobs + history)
     with ExitStack() as stack:
         conn = stack.enter_context(filled_database(server, first, jobs, history))
         log = stack.enter_context(tempfile.TemporaryFile("a+"))
         workers: list[subprocess.Popen[bytes]] = []
-        for name, path in packages.items():
-            command = [sys.executable, "-c", WORKER, server.dsn, name, str(path)]
-            workers.append(stack.enter_context(subprocess.Popen(command, cwd=path, stderr=log)))
+        for name in WORKERS:
+            command = [sys.executable, "-c", WORKER, server.dsn, name, str(package)]
+            workers.append(stack.enter_context(subprocess.Popen(command, cwd=package, stderr=log)))
             stack.callback(workers[-1].kill)
         sessions = [stack.enter_context(server.connect()) for _ in CALLS]
         pool = stack.enter_context(ThreadPoolExecutor(len(CALLS)))
         stack.callback(load.stop.set)
         threads = pool.map(load.repeat, sessions, CALLS)
-        if idle_workers(conn, list(packages)):
+        if idle_workers(conn, WORKERS):
             log.seek(0)
             raise RuntimeError(f"a worker finished no job before the migration:\n{log.read()}")
 
@@ -215,8 +203,6 @@ def _measure(server: Server, packages: dict[str, Path], plan: Plan) -> Round:
             start = time.monotonic()
             if plan.tool == "script":
                 run_script(server, first, last)
-            elif plan.tool == "files":
-                run_plain_files(server, first)
             elif plan.tool == "alembic":
                 run_alembic(server, "downgrade" if plan.downgrade else "upgrade", last)
             else:
@@ -224,7 +210,7 @@ def _measure(server: Server, packages: dict[str, Path], plan: Plan) -> Round:
             end = time.monotonic()
             time.sleep(seconds)
             load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
-        idle = idle_workers(conn, list(packages))
+        idle = idle_workers(conn, WORKERS)
         load.stop.set()
         list(threads)
 
@@ -276,10 +262,7 @@ def _measure(server: Server, packages: dict[str, Path], plan: Plan) -> Round:
 
 
 def run(server: Server, plan: Plan) -> Round:
-    """Run one migration in a new database, beside workers of up to three releases."""
-    with ExitStack() as stack:
-        packages = {"current": ROOT / "python"}
-        for release in {plan.release, max(COMMITS)}:
-            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-            packages[release] = extract_old_package(folder, release)
-        return _measure(replace(server, name=f"pgq_upgrade_{os.getpid()}"), packages, plan)
+    """Run one migration in a new database, beside workers of the previous package."""
+    with tempfile.TemporaryDirectory() as folder:
+        package = extract_old_package(Path(folder), PREVIOUS)
+        return _measure(replace(server, name=f"pgq_upgrade_{os.getpid()}"), package, plan)

@@ -149,16 +149,17 @@ class Stage:
             producer.result()
 
     @contextmanager
-    def working(self, packages=(ROOT / "python",)):
-        """Runs a worker for each import path, and the healthy traffic. Yields as `traffic` does.
+    def working(self, package=ROOT / "python"):
+        """Runs a worker with this import path, and the healthy traffic. Yields as `traffic` does.
 
-        The affected queue is paused until each worker has run a job, so that no delay includes a
-        worker's start.
+        The affected queue is paused until the worker has run a job, so that no delay includes its
+        start.
         """
         self.conn.execute("vacuum analyze")
         self.conn.execute("select pgq_sql.pause_queue(%s)", [AFFECTED])
-        with ExitStack() as stack:
-            self.workers = [stack.enter_context(self._start_worker(one)) for one in packages]
+        with ExitStack() as self._worker_stack:
+            self.workers = []
+            self.add_worker(package)
             self.await_job_of_each_worker()
             with self.traffic("healthy", HEALTHY) as enqueued:
                 self.conn.execute("select pgq_sql.resume_queue(%s)", [AFFECTED])
@@ -171,11 +172,13 @@ class Stage:
             self.require(not failed, "a worker failed")
             self.details += [worker.describe() for worker in failed]
 
-    def _start_worker(self, package):
+    def add_worker(self, package):
+        """Starts a worker with this import path, which runs until `working` ends."""
         command = guide_command(f"{app.__name__}:tasks")
-        return WorkerProcess(
+        worker = WorkerProcess(
             command, self.worker_dsn, "worker", self.folder, PYTHONPATH=str(package)
         )
+        self.workers.append(self._worker_stack.enter_context(worker))
 
     def await_job_of_each_worker(self):
         """Enqueues bursts of healthy jobs, because the same worker may take every single one."""

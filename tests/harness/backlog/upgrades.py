@@ -74,12 +74,13 @@ def upgrade(stage, migrate, ids, has_ended):
     """Migrates during the incident of the jobs `ids`, waits for its end, and checks all jobs."""
     previous = stage.folder / "previous"
     previous.mkdir()
-    with stage.working([extract_old_package(previous, PREVIOUS), ROOT / "python"]) as healthy:
+    with stage.working(extract_old_package(previous, PREVIOUS)) as healthy:
         stage.observe(SECONDS_BEFORE)
         stage.require(not has_ended(), "the incident ended before the upgrade")
         began = time.time()
         migrate(stage)
         migrated = time.time()
+        stage.add_worker(ROOT / "python")
         recovery = stage.observe(MAX_RECOVERY, until=has_ended)
         stage.observe(SECONDS - recovery)
         stage.await_job_of_each_worker()

@@ -3,16 +3,16 @@
 Sixteen `pgq worker` programs with the options of the production guide run tasks that always
 succeed: in threads, in child processes and as coroutines. Each serves ten of the twenty queues,
 which have a week of history. They begin with the package and the schema of the previous release.
-The experiment then follows the upgrade guide: it rolls out the current package, and migrates the
-schema. It ends with a second rollout, and a pause in which the workers close their surplus
+The experiment then follows the upgrade guide: it migrates the schema, and rolls out the current
+package. It ends with a second rollout, and a pause in which the workers close their surplus
 connections.
 
 A producer enqueues five jobs a second throughout. Two bursts follow each step. In each, eight
 producers commit single jobs as fast as they can for four seconds. The jobs of the second burst have
 a delay, so that the workers are idle during it.
 
-Meanwhile, the experiment calls `doctor()`, collects the queues' metrics and requests the
-dashboard's pages, all with the current package. It reads the workers' logs at the end.
+From the migration on, the experiment calls `doctor()`, collects the queues' metrics and requests
+the dashboard's pages, all with the current package. It reads the workers' logs at the end.
 """
 
 import re
@@ -84,11 +84,11 @@ def run(options):
         with ThreadPoolExecutor() as pool:
             stop = threading.Event()
             threads = [pool.submit(system.produce, stop, 0.2)]
-            threads += [pool.submit(loop, stop) for loop in system.monitoring.loops]
             try:
-                system.roll_out(ROOT / "python")
-                system.run_bursts()
                 migrate(dsn, "head")
+                threads += [pool.submit(loop, stop) for loop in system.monitoring.loops]
+                system.run_bursts()
+                system.roll_out(ROOT / "python")
                 system.run_bursts()
                 system.roll_out(ROOT / "python")
                 system.run_bursts()

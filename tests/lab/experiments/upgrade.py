@@ -1,10 +1,10 @@
 """Upgrades the schema during an incident with a large backlog, with workers of both releases.
 
 The incidents are `groups` and `expiry` of the experiment `backlog`, with its workload and settings.
-They begin on the previous release's schema, with one worker of that package and one of the current
-one. After two seconds, an application's Alembic revision or the file of `sql/plain` upgrades the
-schema. The incident must then end: the job behind the groups has run, or all expired jobs have died
-and all fresh ones have run.
+They begin on the previous release's schema, with one worker of that package. After two seconds, an
+application's Alembic revision or the file of `sql/plain` upgrades the schema, and a worker of the
+current package starts. The incident must then end: the job behind the groups has run, or all
+expired jobs have died and all fresh ones have run.
 
 Each job must be stored exactly once, and none may run twice. Each expired job must get one
 follow-up job. Both workers must run jobs of the healthy queue after the upgrade, with a median
