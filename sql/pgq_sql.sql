@@ -217,8 +217,8 @@ begin
   if current_setting('pgq_install.release') <> 'base' then
     raise exception 'schema % is at %, this script starts from base',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Use a script for that release: a file of sql/plain, '
-        'pgq sql --from %s, or from_="%1$s" in a revision.',
+      using errcode = 'JQ006', hint = format('Use a script for that release: pgq sql --from %s, '
+        'from_="%1$s" in a revision, or a plain file (see docs/howto/migration-tools.md).',
         current_setting('pgq_install.release'));
   end if;
 end $$;
@@ -461,8 +461,9 @@ set local pgq_install.added_functions = '{
 "_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
 "_mean_failed_seconds(task_minute)", "_misfire_window(text,interval)",
 "_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
-"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
-"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -1456,11 +1457,10 @@ comment on column custom_lease.queue_id is 'Id of the queue.';
 comment on column custom_lease.ends_from is 'Start of the period, inclusive.';
 comment on column custom_lease.ends_until is 'End of the period, inclusive.';
 
--- starts_known_from: the Unix time, in seconds, from which every call maintains attempt_start. It
--- is unset if the installation had no queue before release 0003.
+-- starts_known_from: the Unix time, in seconds, of the upgrade to release 0003, plus one minute. It
+-- is unset if the installation had no queue then.
 --
--- Release 0002 changes leases without recording their start. The upgrade sets a time one minute
--- ahead, because calls run the old functions until it commits.
+-- Retired in release 0013. Only calls of release 0012 and the upgrade from it read the sequence.
 create sequence starts_known_from;
 
 comment on sequence starts_known_from is
@@ -2247,10 +2247,14 @@ begin
 end
 $$;
 
--- done_job_legacy: history that release 0001 wrote. The table itself is empty. The upgrade makes
--- the daily partitions of 0001 its children, which needs neither a copy nor a scan of their rows.
+-- done_job_legacy: the parent of the daily history tables of release 0001, whose rows the upgrade
+-- moves to done_job.
 --
--- sweep truncates a child when its day has passed, and the next migration drops it.
+-- Retired in release 0013. Calls of release 0012 still use it. The view done_jobs reads it for
+-- snapshots from before the move, and on a subscriber whose publisher is not upgraded yet.
+--
+-- The release that drops it must first call _move_legacy_history, and must refuse to drop a child
+-- that still has rows, as on such a subscriber.
 create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
 analyze done_job_legacy;
 
@@ -5293,6 +5297,7 @@ begin
     '_lost_race(queue)',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
+    '_move_legacy_history()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
@@ -11034,8 +11039,6 @@ comment on function _add_error_details is 'Private: stores details with a job''s
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
 --         at the attempt's deadline. Whatever gives a lease another end must call _record_start
 --         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.
---         No job is claimed before run_at or enqueued_at, so they show whether release 0002 may
---         have changed the lease.
 --         Call it as _history_row is called, so that the planner inlines it.
 create or replace function _attempt_start(j job)
 returns table (started_at timestamptz)
@@ -11047,9 +11050,7 @@ as $$
       from attempt_start s where s.job_id = j.id and s.token = j.token),
     (select r.deadline - r.max_run_time
       from run_limit r where r.job_id = j.id and r.token = j.token),
-    case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
-        < pg_sequence_last_value('starts_known_from')) is not true
-      and j.worker <> 'pop'
+    case when j.worker <> 'pop'
       and not exists (
         select from custom_lease c
         where c.queue_id = _queue_of(j.lane_id)
@@ -11105,9 +11106,6 @@ set jit = off
 as $$
 begin
   delete from done_job d where d.id = job_id;
-  if not found then
-    delete from done_job_legacy d where d.id = job_id;
-  end if;
   return found;
 end
 $$;
@@ -11227,30 +11225,6 @@ end
 $$;
 
 comment on function _delete_steps is 'Private: deletes the steps, waits and signals of jobs that are no longer stored. It returns true if it has stopped after n rows; null means no limit.';
-
--- _expired_legacy_tables: returns the daily history tables of release 0001 whose rows expired
--- before a day (UTC).
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _expired_legacy_tables(before_day date)
-returns regclass[]
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
-end
-$$;
-
-comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
 
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
@@ -11635,8 +11609,6 @@ begin
   leased.token := ended.token;
   leased.lane_id := _lane_id(ended.queue_id);
   leased.settings := ended.settings;
-  leased.run_at := ended.run_at;
-  leased.enqueued_at := ended.enqueued_at;
   leased.worker := ended.worker;
   leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
   return (select s.started_at from _attempt_start(leased) s);
@@ -11771,7 +11743,7 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := _expired_legacy_tables(today);
+  expired regclass[] := '{}'::regclass[];
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
@@ -11800,10 +11772,8 @@ begin
     begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
-      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
-      -- new rows.
-      continue when pg_partition_root(part) is not null
-        and (upper(_expiry_days(part)) <= today) is not true;
+      -- An ack may have written to the partition before the lock was granted.
+      continue when (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
@@ -22654,6 +22624,8 @@ comment on column dead_jobs.headers is 'Headers set by the producer.';
 comment on column dead_jobs.payload is 'Payload set by the producer.';
 
 -- done_jobs: acked and cancelled jobs that had keep_done.
+--
+-- done_job_legacy.sql says why the view reads that table.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -24128,8 +24100,7 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
+  where s.name = target.name and not s.paused;
   return found;
 end
 $$;
@@ -24167,8 +24138,7 @@ declare
   tick timestamptz;
 begin
   perform _check_caller('resume_schedule');
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  if not target.paused and target.tick_at < 'infinity' then
+  if not target.paused then
     return false;
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
@@ -27081,8 +27051,6 @@ begin
     return _delete_dead_jobs(ids);
   end if;
 
-  -- A job that died under release 0002 has no row in dead_purge.
-  perform _schedule_dead_purges(kept);
   step := _purge_dead_range(queue_id, start, last_at, n);
   perform _spend_budget('dead', cardinality(kept));
   if step.complete then
@@ -29732,7 +29700,7 @@ begin
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (
-      select from (table done_job union all table done_job_legacy) d
+      select from done_job d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;
@@ -29987,13 +29955,12 @@ returns text[]
 language sql
 immutable
 return case
-  when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
+  when filter ->> 'state' is null then '{job,dead_job,done_job}'::text[]
   else
     case when filter -> 'state' ?| '{ready,scheduled,waiting,suspended,running}'
       or filter -> 'state' ?| _substate_names() then array['job'] end
     || case when filter -> 'state' ? 'dead' then array['dead_job'] end
-    || case when filter -> 'state' ?| '{done,cancelled}'
-      then array['done_job', 'done_job_legacy'] end
+    || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
 end;
 
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
@@ -30497,15 +30464,11 @@ begin
       null, false, d.dedup_key, d.settings, null, d.dead_at
     from dead_job d
     union all
-    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+    select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
       null, false, d.dedup_key, d.settings, null, d.done_at
-    from (
-      select 'done_job' as source, * from done_job
-      union all
-      select 'done_job_legacy', * from done_job_legacy
-    ) d
+    from done_job d
   ),
   selected as not materialized (
     select s.* from stored s where s.source = any (only_sources)
@@ -30924,10 +30887,8 @@ begin
     return array(select j.id from job j where j.payload @> payload_has limit n);
   elsif source = 'dead_job' then
     return array(select d.id from dead_job d where d.payload @> payload_has limit n);
-  elsif source = 'done_job' then
-    return array(select d.id from done_job d where d.payload @> payload_has limit n);
   end if;
-  return null;
+  return array(select d.id from done_job d where d.payload @> payload_has limit n);
 end
 $$;
 
@@ -34816,11 +34777,6 @@ begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
   if not found then
-    select * into ended
-    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
-    for update;
-  end if;
-  if not found then
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
@@ -36253,50 +36209,47 @@ $$;
 
 comment on function _expected_indexes is 'Private: returns the indexes and primary keys that the release declares.';
 
--- _drop_legacy_tables: drops the empty history tables of release 0001.
+-- _drop_legacy_tables: drops the children of done_job_legacy, after _move_legacy_history.
 --
--- Locks:  those tables. One that is in use is left for the next migration.
+-- Locks:  done_job_legacy and its children, exclusively, if it has any. If they stay in use for
+--         100 ms, they are left for repair or the next migration.
 -- Raises: nothing.
+-- Notes:  Retired in release 0013.
+--         Readers of history wait for the lock, so this is the last step of a migration.
 create or replace function _drop_legacy_tables()
 returns void
 language plpgsql
 volatile
 set search_path from current
+set lock_timeout = '100 ms'
 as $$
 declare
+  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
+  -- whose snapshots have the deleted rows and not their copies.
+  rows_are_unused constant boolean := _is_read_committed()
+    and current_setting('pgq_install.committed', true) is distinct from '0012';
   part regclass;
 begin
-  for part in select * from _empty_legacy_tables() loop
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_legacy'::regclass
+      and not _is_subscriber()
+      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
+  loop
+    -- Readers lock the parent first, so none can then be waiting for a child.
+    lock table only done_job_legacy in access exclusive mode;
     begin
-      execute format('lock table %s in access exclusive mode nowait', part);
       execute format('drop table %s', part);
-    exception when lock_not_available or dependent_objects_still_exist then
+    exception when dependent_objects_still_exist then
       null;
     end;
   end loop;
+exception when lock_not_available or deadlock_detected then
+  null;
 end
 $$;
 
-comment on function _drop_legacy_tables is 'Private: drops the empty history tables of release 0001.';
-
--- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _empty_legacy_tables()
-returns setof regclass
-language sql
-volatile
-set search_path from current
-as $$
-  select i.inhrelid::regclass
-  from pg_inherits i
-  where i.inhparent = 'done_job_legacy'::regclass
-    and pg_relation_size(i.inhrelid) = 0
-    and not _is_subscriber()
-$$;
-
-comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
+comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
 -- their hashes for doctor. It also completes the schema's comment.
@@ -36530,9 +36483,37 @@ Example:
   select pgq_sql.repair();
 $comment$;
 
+-- _move_legacy_history: moves the unexpired rows of done_job_legacy to done_job, and deletes the
+-- others.
+--
+-- Locks:  those rows.
+-- Raises: nothing.
+-- Notes:  Retired in release 0013.
+--         Unlike TRUNCATE, DELETE blocks no reader, and older snapshots still see each job once.
+--         A subscriber receives the move from its publisher. If it takes over before that, repair
+--         moves its rows. If it has not subscribed to the children, it receives only the copies.
+create or replace function _move_legacy_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with moved as (delete from done_job_legacy d where true returning d.*)
+  insert into done_job select * from moved m where m.keep_until > (select _now())
+  on conflict do nothing;
+end
+$$;
+
+comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
--- Locks:  as _sync_access_grants and _drop_legacy_tables.
+-- Locks:  as _sync_access_grants, _move_legacy_history and _drop_legacy_tables.
 -- Raises: nothing.
 -- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
 --         kept, so that doctor still reports a changed function.
@@ -36550,6 +36531,7 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
+  perform _move_legacy_history();
   perform _drop_legacy_tables();
 end
 $$;
@@ -37468,10 +37450,8 @@ begin
     delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
-  ), legacy as (
-    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
   )
-  select array(table live union all table dead), array(table done union all table legacy)
+  select array(table live union all table dead), array(table done)
   into unfinished, finished;
   if new_shard is not null then
     -- get_result also finds a job through the error history of its dead letter.
@@ -37662,7 +37642,7 @@ begin
     select x.*
     from unnest(queue_ids) q (id)
     cross join lateral (
-      select * from (table done_job union all table done_job_legacy) r
+      select * from done_job r
       where r.queue_id = q.id and r.keep_until > clock
       offset 0
     ) x
@@ -37849,7 +37829,7 @@ begin
     union all
     select d.id, null from dead_job d where d.queue_id = q.id
     union all
-    select d.id, d.outcome from (table done_job union all table done_job_legacy) d
+    select d.id, d.outcome from done_job d
     where d.queue_id = q.id and d.keep_until > clock
     offset 0
   ) x
@@ -38545,7 +38525,7 @@ begin
         where d.id = l.id
         union all
         select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
-        from (table done_job union all table done_job_legacy) d
+        from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
       ) s (queue_id, enqueued_at, settings, payload, headers, ran)
@@ -41575,10 +41555,7 @@ begin
   if swept_at between clock - interval '1 hour' and clock then
     return;
   end if;
-  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
-    select from unnest(_expired_legacy_tables(yesterday)) t (part)
-    where pg_relation_size(t.part) > 0)
-  then
+  if lower(_expiry_days('done_job_expiring')) < yesterday then
     return query
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
@@ -47574,6 +47551,19 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 set local check_function_bodies = off;
 
+create or replace function _empty_legacy_tables()
+returns setof regclass
+language sql
+volatile
+set search_path from current
+as $$
+  select i.inhrelid::regclass
+  from pg_inherits i
+  where i.inhparent = 'done_job_legacy'::regclass
+    and pg_relation_size(i.inhrelid) = 0
+    and not _is_subscriber()
+$$;
+
 create or replace function _limits_lock_key_0003(queue_id bigint)
 returns bigint
 language sql
@@ -47586,9 +47576,30 @@ language sql
 stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
 
+create or replace function _expired_legacy_tables(before_day date)
+returns regclass[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select c.oid::regclass
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
+
 comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
 
 comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
+
+comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
 
 do $$ begin perform _finish_release(); end $$;
 

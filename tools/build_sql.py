@@ -43,6 +43,7 @@ CREATE = re.compile(
     r"create\s+(?P<replace>or\s+replace\s+)?(?:unlogged\s+)?(?P<kind>\w+)\s+(?P<name>\w+)",
     re.IGNORECASE,
 )
+RETIRED = re.compile(r"Retired in release (\d{4})\.")
 COMMENTS = re.compile(r"(?:\s+|--[^\n]*|/\*.*?\*/)*", re.DOTALL)
 
 
@@ -371,6 +372,21 @@ def freeze(root: Path) -> None:
     print(f"release {release} is frozen")
 
 
+def finish(root: Path) -> None:
+    """Freeze the current release, unless it still has an object that an earlier one retired."""
+    outdated = [
+        f"sql/{source.path}"
+        for source in sources(root)
+        if (found := RETIRED.search(source.text)) and found[1] < current(root)
+    ]
+    if outdated:
+        raise BuildError(
+            f"an earlier release has retired {', '.join(outdated)}: delete these files, drop their "
+            "tables and sequences in up.sql, and create those again in down.sql"
+        )
+    freeze(root)
+
+
 def _schema_version(root: Path) -> str:
     """Return the literal that the source of schema_version() returns."""
     for source in sources(root):
@@ -387,7 +403,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     action = parser.add_mutually_exclusive_group()
     action.add_argument("--check", action="store_const", dest="action", const=check)
-    action.add_argument("--freeze", action="store_const", dest="action", const=freeze)
+    action.add_argument("--freeze", action="store_const", dest="action", const=finish)
     parser.add_argument("--root", type=Path, default=ROOT, help="the source tree")
     parser.set_defaults(action=write)
     options = parser.parse_args(arguments)

@@ -54,7 +54,7 @@ A new installation creates these objects in its schema:
 | Views | {counts.views} |
 
 The number of tables includes the version table `{version_table}`, but not the partitions of
-`done_job_expiring`. An upgraded installation can also keep objects of earlier releases. All tables
+`done_job_expiring`. All tables
 are private: applications use the [public functions and the views](../reference/sql.md).
 
 ## The tables of a plain job

@@ -1,7 +1,11 @@
--- done_job_legacy: history that release 0001 wrote. The table itself is empty. The upgrade makes
--- the daily partitions of 0001 its children, which needs neither a copy nor a scan of their rows.
+-- done_job_legacy: the parent of the daily history tables of release 0001, whose rows the upgrade
+-- moves to done_job.
 --
--- sweep truncates a child when its day has passed, and the next migration drops it.
+-- Retired in release 0013. Calls of release 0012 still use it. The view done_jobs reads it for
+-- snapshots from before the move, and on a subscriber whose publisher is not upgraded yet.
+--
+-- The release that drops it must first call _move_legacy_history, and must refuse to drop a child
+-- that still has rows, as on such a subscriber.
 create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
 analyze done_job_legacy;
 

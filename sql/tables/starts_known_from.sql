@@ -1,8 +1,7 @@
--- starts_known_from: the Unix time, in seconds, from which every call maintains attempt_start. It
--- is unset if the installation had no queue before release 0003.
+-- starts_known_from: the Unix time, in seconds, of the upgrade to release 0003, plus one minute. It
+-- is unset if the installation had no queue then.
 --
--- Release 0002 changes leases without recording their start. The upgrade sets a time one minute
--- ahead, because calls run the old functions until it commits.
+-- Retired in release 0013. Only calls of release 0012 and the upgrade from it read the sequence.
 create sequence starts_known_from;
 
 comment on sequence starts_known_from is

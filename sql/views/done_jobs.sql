@@ -1,4 +1,6 @@
 -- done_jobs: acked and cancelled jobs that had keep_done.
+--
+-- done_job_legacy.sql says why the view reads that table.
 create or replace view done_jobs as
 select
   d.id as job_id,

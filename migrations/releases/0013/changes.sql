@@ -32,6 +32,27 @@ begin
 end
 $$;
 
+create or replace function _attempt_start(j job)
+returns table (started_at timestamptz)
+language sql
+stable
+as $$
+  select case when j.lease_until is not null then nullif(coalesce(
+    (select coalesce(s.started_at, 'infinity')
+      from attempt_start s where s.job_id = j.id and s.token = j.token),
+    (select r.deadline - r.max_run_time
+      from run_limit r where r.job_id = j.id and r.token = j.token),
+    case when j.worker <> 'pop'
+      and not exists (
+        select from custom_lease c
+        where c.queue_id = _queue_of(j.lane_id)
+          and j.lease_until between c.ends_from and c.ends_until
+        offset 0)
+      then j.lease_until - coalesce(j.visibility_timeout,
+        (select q.visibility_timeout from queue q where q.version = j.settings)) end),
+    'infinity') end
+$$;
+
 create or replace function _begin_wait(
   job_id bigint,
   name text,
@@ -91,11 +112,446 @@ begin
 end
 $$;
 
+create or replace function _delete_done_job(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  delete from done_job d where d.id = job_id;
+  return found;
+end
+$$;
+
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  copied bigint[],
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
+  perform _notify_running(unfinished);
+  with live as (
+    delete from job j where j.id = any (unfinished) returning j.id
+  ), dead as (
+    delete from dead_job d where d.id = any (unfinished) returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done)
+  into unfinished, finished;
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_discarded_jobs(finished);
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+create or replace function _drop_legacy_tables()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '100 ms'
+as $$
+declare
+  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
+  -- whose snapshots have the deleted rows and not their copies.
+  rows_are_unused constant boolean := _is_read_committed()
+    and current_setting('pgq_install.committed', true) is distinct from '0012';
+  part regclass;
+begin
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_legacy'::regclass
+      and not _is_subscriber()
+      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
+  loop
+    -- Readers lock the parent first, so none can then be waiting for a child.
+    lock table only done_job_legacy in access exclusive mode;
+    begin
+      execute format('drop table %s', part);
+    exception when dependent_objects_still_exist then
+      null;
+    end;
+  end loop;
+exception when lock_not_available or deadlock_detected then
+  null;
+end
+$$;
+
+comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
+create or replace function _export_records(queue_ids bigint[])
+returns setof text
+language plpgsql
+stable
+set search_path from current
+set timezone = 'UTC'
+set intervalstyle = iso_8601
+set extra_float_digits = 1
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  names constant jsonb := (
+    select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
+  crossing text;
+  described bigint[];
+begin
+  -- A queue can be named twice.
+  queue_ids := array(select distinct unnest(queue_ids));
+  select format('job %s of queue %s waits for job %s of queue %s',
+    l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
+    l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
+  into crossing
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select k.job_id, k.on_id, k.on_id as other_id from link k where k.job_id = x.id
+    union all
+    select k.job_id, k.on_id, k.job_id from link k where k.on_id = x.id and k.on_id > 0
+    offset 0
+  ) l
+  where x.outcome is null and _queue_of_job(l.other_id) <> all (queue_ids)
+  limit 1;
+  if found then
+    raise exception 'cannot export only one of two linked jobs'
+      using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
+  end if;
+
+  described := array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+    )
+    table needed);
+  return query
+  select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
+    select coalesce(jsonb_object_agg(o.name, o.value), '{}')
+    from queue_option o
+    where o.queue_id = q.id and q.current),
+    'paused', _is_paused(q.id, q.paused),
+    'paused_until', case when q.current and _is_paused(q.id, q.paused)
+      then nullif(_pause_end(q.id), 'infinity') end,
+    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+  from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
+  order by q.version;
+
+  return query
+  select _to_record('group_setting', q.name, to_jsonb(s)
+    || jsonb_build_object('paused_until', p.until))::text
+  from (select * from queue v where v.id = any (described) offset 0) q
+  cross join lateral (
+    select * from group_setting k where k.queue_id = q.id and q.current offset 0) s
+  cross join lateral (select case when s.paused_until > clock then s.paused_until end) p (until)
+  where num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval, p.until) > 0
+  order by q.name, s.group_key;
+
+  return query
+  select distinct on (n.id, t.group_key)
+    _to_record('group_starts', names ->> n.id::text, to_jsonb(t) - 'counted_until')::text
+  from unnest(queue_ids) n (id)
+  cross join lateral (select v from queue v where v.id = n.id and v.current offset 0) q (target)
+  cross join lateral (select * from group_throttle k where k.queue_id = n.id offset 0) t
+  cross join lateral _group_limits(q.target, t.group_key, clock) l
+  where l.rate_limit is not null and t.started_at[cardinality(t.starts)] > clock - l.rate_interval
+  order by n.id, t.group_key, t.counted_until desc;
+
+  -- The subqueries sort rows instead of their longer records.
+  return query
+  select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
+    || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
+      else '{}' end
+    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) x
+    order by x.id
+  ) j
+  order by j.id;
+
+  return query
+  select (_to_record('dead_job', names ->> d.queue_id::text, to_jsonb(d))
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (select * from dead_job r where r.queue_id = q.id offset 0) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress) || _json_field('result', d.result))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from done_job r
+      where r.queue_id = q.id and r.keep_until > clock
+      offset 0
+    ) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('error', null, to_jsonb(e)) || _json_field('details', e.details))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select r.job_id, r.number, r.failed_job_id, r.failed_at, r.attempt, r.worker, r.error, r.details
+    from job_error r
+    where r.job_id = x.id
+    union all
+    select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
+      j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
+    from job j
+    where j.id = x.id and j.lease_until <= clock
+    offset 0
+  ) e
+  order by e.job_id, e.number;
+
+  return query
+  select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('retention', null, to_jsonb(r) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('failure_hook', null, to_jsonb(h) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+  where x.outcome is distinct from 'acked'
+  order by h.job_id;
+
+  return query
+  select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  left join lateral (
+    select jsonb_build_object(
+      'signals', k.signals, 'sleep', nullif(k.sleep, false),
+      'abandoned', nullif(k.abandoned, false)) as fields
+    from job_wait k
+    where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
+    offset 0) w on true
+  order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
+
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
+
+  -- A dead letter brings the links of the job that died.
+  return query
+  with recursive waiting (id) as (
+    select x.id from _exported_jobs(queue_ids, clock) x where x.outcome is distinct from 'acked'
+    union
+    select l.on_id
+    from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
+    where _is_letter_link(l.child, l.outcome)
+  )
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+    || _json_field('result', l.result))::text
+  from waiting w
+  cross join lateral (select * from link k where k.job_id = w.id offset 0) l
+  order by l.job_id, l.on_id;
+
+  return query
+  select _to_record('dedup_key', q.name, to_jsonb(d) - 'sweep_at')::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from dedup k where k.queue_id = q.id and q.current offset 0) d
+  where d.until > clock or exists (select from job j where j.id = d.job_id offset 0)
+  order by q.name, d.key;
+
+  -- An external id can name a job through one of its predecessors; see _external_id_holder.
+  return query
+  with recursive named (id, holder_id) as (
+    select x.id, x.id from _exported_jobs(queue_ids, clock) x
+    union
+    select e.failed_job_id, n.holder_id
+    from named n, lateral (select * from job_error r where r.job_id = n.id offset 0) e
+    where e.failed_job_id <> e.job_id
+  ), candidate as materialized (
+    select distinct x.queue_id, x.external_id, n.holder_id
+    from named n, lateral (select * from job_external_id r where r.job_id = n.id offset 0) x
+    where x.queue_id = any (queue_ids)
+  )
+  select _to_record('external_id', q.name,
+    jsonb_build_object('external_id', c.external_id, 'job_id', c.holder_id))::text
+  from candidate c
+  cross join lateral (select * from queue v where v.id = c.queue_id and v.current offset 0) q
+  where _external_id_holder(c.queue_id, c.external_id) = c.holder_id
+    and exists (
+      select from job_external_id f
+      where (f.external_id, f.queue_id, f.number) = (c.external_id, c.queue_id, 1)
+      offset 0)
+  order by q.name, c.external_id;
+
+  return query
+  select _to_record('unpark', q.name, to_jsonb(p))::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
+  order by q.name, p.group_key, p.job_id;
+end
+$$;
+
+create or replace function _exported_jobs(queue_ids bigint[], clock timestamptz)
+returns table (id bigint, outcome text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select distinct on (x.id) x.id, x.outcome
+  from unnest(queue_ids) q (id)
+  cross join lateral (
+    select j.id, null as outcome from job j
+    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    union all
+    select d.id, null from dead_job d where d.queue_id = q.id
+    union all
+    select d.id, d.outcome from done_job d
+    where d.queue_id = q.id and d.keep_until > clock
+    offset 0
+  ) x
+  order by x.id;
+end
+$$;
+
+create or replace function _filter_sources(filter jsonb)
+returns text[]
+language sql
+immutable
+return case
+  when filter ->> 'state' is null then '{job,dead_job,done_job}'::text[]
+  else
+    case when filter -> 'state' ?| '{ready,scheduled,waiting,suspended,running}'
+      or filter -> 'state' ?| _substate_names() then array['job'] end
+    || case when filter -> 'state' ? 'dead' then array['dead_job'] end
+    || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
+end;
+
 create or replace function _has_pending_link_flags()
 returns boolean
 language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
+
+create or replace function _history_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  swept_at constant timestamptz := (
+    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  clock constant timestamptz := _now();
+  -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
+  yesterday constant date := (clock at time zone 'UTC')::date - 1;
+begin
+  -- While sweeps run, a read of the history could wait for a truncation or prevent one.
+  if swept_at between clock - interval '1 hour' and clock then
+    return;
+  end if;
+  if lower(_expiry_days('done_job_expiring')) < yesterday then
+    return query
+    select 'warning', 'unswept history', 'done_jobs',
+      format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
+        yesterday, coalesce(swept_at::text, 'never')),
+      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+        'COMMITTED, every minute run: select %I.sweep();', current_schema());
+  end if;
+end
+$$;
 
 create or replace function _insert_restored_job(ended done_job)
 returns text
@@ -246,6 +702,25 @@ begin
 end
 $$;
 
+create or replace function _move_legacy_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with moved as (delete from done_job_legacy d where true returning d.*)
+  insert into done_job select * from moved m where m.keep_until > (select _now())
+  on conflict do nothing;
+end
+$$;
+
+comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
 create or replace function _notify_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -294,11 +769,134 @@ begin
 end
 $$;
 
+create or replace function _own_objects()
+returns table (kind text, name text)
+language plpgsql
+immutable
+rows 1000
+set search_path from current
+as $$
+begin
+  return query select o.kind, o.name from _early_objects() o;
+  return query select 'function', unnest(array[
+    '_advice_lock_key(text,bigint)',
+    '_advice_observations()',
+    '_advice_session_state()',
+    '_advice_state()',
+    '_claim_must_maintain(bigint,boolean)',
+    '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
+    '_cost_of_ending()',
+    '_death_findings()',
+    '_early_objects()',
+    '_ended_by_lease(text)',
+    '_ended_transactions()',
+    '_expired_lease_hint()',
+    '_history_indexes()',
+    '_history_partitions()',
+    '_index_history(regclass)',
+    '_index_unused_history()',
+    '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_maintained_by_others(bigint)',
+    '_is_worker_label(text)',
+    '_job_writes()',
+    '_last_failed_run(job,timestamp with time zone)',
+    '_latest_failures(bigint,integer)',
+    '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lost_race(queue)',
+    '_mean_failed_seconds(task_minute)',
+    '_missing_schedules(timestamp with time zone)',
+    '_move_legacy_history()',
+    '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
+    '_notify_findings()',
+    '_notify_waiters()',
+    '_open_write_budget()',
+    '_pause_sweeps(bigint,interval)',
+    '_polling_lock_key(timestamp with time zone)',
+    '_polling_period_end(timestamp with time zone)',
+    '_rank_lock_key(timestamp with time zone,integer)',
+    '_ready_jobs_go_first(bigint)',
+    '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_discarded_jobs(bigint[])',
+    '_release_advice_lock()',
+    '_reserve_writes(integer)',
+    '_sample_dead_by_error(text,bigint[],bigint[])',
+    '_sample_pages(regclass)',
+    '_sample_retrying_by_error(bigint[])',
+    '_sampling_lock_key(bigint)',
+    '_scale_sample(bigint,bigint,bigint)',
+    '_search_history_index(jsonb,integer)',
+    '_search_jobs(jsonb,bigint,integer,bigint,integer)',
+    '_set_advice_state(jsonb)',
+    '_set_write_limit(bigint)',
+    '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_expired_job(bigint,timestamp with time zone)',
+    '_sweep_discarded_jobs(integer)',
+    '_sweep_pause_end(bigint)',
+    '_sweep_stopped_attempts(integer)',
+    '_try_advice_lock(bigint)',
+    '_with_postponed_side_rows(bigint[])',
+    '_without_key(jsonb,text)',
+    '_writes_left()',
+    'wait_advice()']);
+  return query select 'relation', unnest(array[
+    'discarded_job',
+    'stopped_attempt']);
+end
+$$;
+
 create or replace function _pending_link_flags()
 returns bigint[]
 language sql
 stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  ids bigint[];
+  kept bigint[];
+  last_at timestamptz;
+  step record;
+begin
+  select array_agg(d.id), max(d.dead_at),
+    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
+  into ids, last_at, kept
+  from (
+    select x.id, x.dead_at, x.redrives
+    from dead_job x
+    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
+    order by x.dead_at
+    limit n
+    for update skip locked
+  ) d;
+  if kept is null then
+    return _delete_dead_jobs(ids);
+  end if;
+
+  step := _purge_dead_range(queue_id, start, last_at, n);
+  perform _spend_budget('dead', cardinality(kept));
+  if step.complete then
+    delete from dead_scan s
+    where s.ctid = any (array(
+      select x.ctid from dead_scan x
+      where x.queue_id = queue_id and x.dead_until = 'infinity'
+      for update skip locked));
+    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
+    perform _add_dead_scan(queue_id, start, last_at, waits => true);
+  end if;
+  return step.purged;
+end
+$$;
 
 create or replace function _recheck_groups(queue_id bigint, keys text[])
 returns bigint
@@ -435,6 +1033,25 @@ begin
 end
 $$;
 
+create or replace function _repair()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _installation_findings()) then
+    perform _sync_access_grants();
+    perform _apply_grants();
+    insert into routine (signature, hash)
+    select r.signature, r.hash from _function_hashes() r
+    where not exists (select from routine) and not _is_subscriber();
+  end if;
+  perform _move_legacy_history();
+  perform _drop_legacy_tables();
+end
+$$;
+
 create or replace function _scan_jobs(
   filter jsonb,
   ids bigint[] default null,
@@ -506,15 +1123,11 @@ begin
       null, false, d.dedup_key, d.settings, null, d.dead_at
     from dead_job d
     union all
-    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+    select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
       null, false, d.dedup_key, d.settings, null, d.done_at
-    from (
-      select 'done_job' as source, * from done_job
-      union all
-      select 'done_job_legacy', * from done_job_legacy
-    ) d
+    from done_job d
   ),
   selected as not materialized (
     select s.* from stored s where s.source = any (only_sources)
@@ -710,7 +1323,195 @@ begin
 end
 $$;
 
+create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = on
+set jit = off
+set gin_fuzzy_search_limit = 0
+as $$
+begin
+  if not exists (
+    select
+    from pg_index i
+    cross join unnest(i.indkey::smallint[], i.indclass::oid[]) k (attnum, opclass)
+    join pg_attribute a on a.attrelid = source::regclass and a.attnum = k.attnum
+    join pg_opclass c on c.oid = k.opclass
+    join pg_am m on m.oid = c.opcmethod
+    where i.indrelid = source::regclass and i.indisvalid and i.indpred is null
+      and a.attname = 'payload' and m.amname = 'gin')
+  then
+    return null;
+  elsif source = 'job' then
+    return array(select j.id from job j where j.payload @> payload_has limit n);
+  elsif source = 'dead_job' then
+    return array(select d.id from dead_job d where d.payload @> payload_has limit n);
+  end if;
+  return array(select d.id from done_job d where d.payload @> payload_has limit n);
+end
+$$;
+
 comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
+
+create or replace function _skip_stored_jobs()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  stored bigint[];
+  skipped bigint[];
+begin
+  stored := array(
+    select l.id
+    from import_line l
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
+    where l.id is not null and exists (
+      select
+      from (
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        from job j
+        where j.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        from dead_job d
+        where d.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
+        from done_job d
+        where d.id = l.id and d.keep_until > _now()
+        offset 0
+      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
+      where s.queue_id = q.id
+        and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and s.settings = (l.fields ->> 'settings')::bigint
+        and s.payload = l.fields -> 'payload'
+        and s.headers is not distinct from l.fields -> 'headers'
+        and (s.ran or l.type <> 'job'))
+    union
+    select r.job_id
+    from import_line l
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
+    cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
+    where l.type = 'external_id'
+      and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));
+  if cardinality(stored) = 0 then
+    return 0::bigint;
+  end if;
+
+  skipped := array(
+    with recursive unfinished as materialized (
+      select l.id from import_line l where l.type in ('job', 'dead_job')
+    ), edge as materialized (
+      select e.a, e.b
+      from import_line l, jsonb_to_record(l.fields) r (job_id bigint, on_id bigint),
+        lateral (values (r.job_id, r.on_id), (r.on_id, r.job_id)) e (a, b)
+      where l.type = 'link' and e.b in (table unfinished)
+    ), imported (id) as (
+      (table unfinished except select unnest(stored))
+      union
+      select e.b from imported i join edge e on e.a = i.id
+    )
+    select unnest(stored)
+    intersect
+    select l.id from import_line l where l.type in ('job', 'dead_job', 'done_job')
+    except
+    table imported);
+  delete from import_line l
+  where l.type in ('dedup_key', 'external_id')
+    and (l.fields ->> 'job_id')::bigint in (select unnest(stored));
+  delete from import_line l
+  where coalesce(l.id, (l.fields ->> 'job_id')::bigint) in (select unnest(skipped));
+  return cardinality(skipped)::bigint;
+end
+$$;
+
+create or replace function _start_of_done(ended done_job)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  leased job;
+begin
+  leased.lease_until := (ended.restore_data ->> 'lease_end')::timestamptz;
+  if leased.lease_until is null then
+    return (ended.restore_data ->> 'started_at')::timestamptz;
+  end if;
+  leased.id := ended.id;
+  leased.token := ended.token;
+  leased.lane_id := _lane_id(ended.queue_id);
+  leased.settings := ended.settings;
+  leased.worker := ended.worker;
+  leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
+  return (select s.started_at from _attempt_start(leased) s);
+end
+$$;
+
+create or replace function _sweep_history()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := '{}'::regclass[];
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
+  loop
+    begin
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_history(part, today);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted.
+      continue when (upper(_expiry_days(part)) <= today) is not true;
+      execute format('truncate %1$s; analyze %1$s', part);
+      removed := removed + 1;
+    exception when lock_not_available or object_in_use then
+      exit;
+    end;
+  end loop;
+  return removed;
+end
+$$;
 
 create or replace function _try_share_limits(queue_id bigint)
 returns boolean
@@ -869,6 +1670,204 @@ Example:
   select pgq_sql.min_client_version();
   -- 0.12.0
 $comment$;
+
+create or replace function pause_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+begin
+  perform _check_caller('pause_schedule');
+  update schedule s
+  set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
+  where s.name = target.name and not s.paused;
+  return found;
+end
+$$;
+
+create or replace function queue_stats(queue text, bound integer default 10000)
+returns queue_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue_stats.queue);
+  clock constant timestamptz := _now();
+  has_group_limits constant boolean := (select * from _has_group_limits(target.id));
+  lane bigint;
+  tail timestamptz;
+  counts record;
+  due record;
+  postponed bigint := 0::bigint;
+  oldest timestamptz;
+  stats queue_state;
+begin
+  perform _check_bound(bound);
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
+
+  -- Count the live jobs in three ranges of run_at in each lane.
+  for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    -- 1. Due jobs are running or ready. Running jobs lie between the tail watermark and the ready
+    -- jobs, so the first `bound` rows include them all unless more than that are running.
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
+      min(x.since) filter (where x.free) as oldest
+    into counts
+    from (
+      select coalesce(j.lease_until, j.run_at) as since,
+        j.lease_until is null or j.lease_until <= clock as free
+      from _first_jobs(lane, tail, clock, bound) j
+    ) x;
+    stats.running := stats.running + counts.total - counts.ready;
+    -- The due jobs of a held group count as waiting. Finding them takes a second scan.
+    if has_group_limits then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
+    stats.exact := stats.exact and counts.total < bound;
+
+    -- 2. Future jobs are scheduled, except that those which _hold_group postponed are waiting.
+    select count(*) as total into counts
+    from (
+      select from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+      limit bound
+    ) x;
+    if has_group_limits then
+      select count(*) into postponed
+      -- The bounds are inclusive, so a date in the last valid year excludes infinity.
+      from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
+    stats.exact := stats.exact and counts.total < bound;
+
+    -- 3. Jobs at infinity are waiting if they are parked, and otherwise suspended.
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
+    from _first_jobs(lane, 'infinity', 'infinity', bound) x;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
+  end loop;
+
+  -- Count the dead jobs, latest first, so that the bound omits old ones. As in the view dead_jobs,
+  -- they include the jobs of dropped queues that had the same name.
+  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
+  into stats.dead, stats.dead_last_minute
+  from (
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x;
+  -- A queue without keep_done has no complete history, so done_last_minute stays null.
+  if target.keep_done is not null then
+    select count(*) into stats.done_last_minute
+    from (
+      select from done_job d
+      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
+      limit bound
+    ) x;
+  end if;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
+end
+$$;
+
+create or replace function restore_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+  target queue;
+begin
+  perform _check_caller('restore_job');
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
+  if not found then
+    return _live_dead_or_gone(job_id);
+  elsif ended.outcome = 'acked' then
+    return 'done';
+  elsif _is_superseded(job_id) then
+    return 'duplicate';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
+
+create or replace function resume_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+  tick timestamptz;
+begin
+  perform _check_caller('resume_schedule');
+  if not target.paused then
+    return false;
+  end if;
+  tick := _next_tick(target.times, target.every, target.timezone,
+    greatest(_now(), target.last_run_at, target.last_skip_at));
+  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  return true;
+end
+$$;
 
 create or replace function save_retry_state(
   job_id bigint,
@@ -1176,8 +2175,16 @@ $$;
 
 comment on function _deferred_link_flags is null;
 
+comment on function _empty_legacy_tables is null;
+
+comment on function _expired_legacy_tables is null;
+
 comment on function _limits_lock_key_0003 is null;
 
 drop function _deferred_link_flags;
+
+drop function _empty_legacy_tables;
+
+drop function _expired_legacy_tables;
 
 drop function _limits_lock_key_0003;

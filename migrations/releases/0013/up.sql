@@ -1,6 +1,85 @@
 -- Changes the tables of release 0012 to those of release 0013.
 
+-- The lock on done_job_legacy admits readers. Without it, the move of its rows could deadlock with
+-- a call that discards several of them.
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {done_job_legacy, exclusive}}');
+end $$;
+
+-- After the definitions.
+
+-- A subscriber receives each of the following changes from its publisher.
+do $$ begin perform _move_legacy_history(); end $$;
+
+-- Only an installation that had a queue under release 0002 can have these rows.
+do $$
+declare
+  known_from constant timestamptz := to_timestamp(pg_sequence_last_value('starts_known_from'));
+begin
+  if known_from is null or _is_subscriber() then
+    return;
+  end if;
+
+  -- Release 0002 renews a lease without recording its start, so the start of an attempt that was
+  -- due under it cannot be calculated. Both tables are read by a range of an index. An attempt that
+  -- ended more than a day later has a row from its next heartbeat, unless its lease was that long.
+  insert into attempt_start (job_id, token, sweep_at)
+  select a.id, a.token, _now()
+  from (select distinct id from queue) q
+  cross join lateral (
+    select j.id, j.token
+    from lane l
+    cross join lateral (
+      select * from job x where x.lane_id = l.id and x.lane_id > 0 and x.run_at < known_from
+      offset 0
+    ) j
+    where l.id between _first_lane(q.id) and _last_lane(q.id)
+      and j.enqueued_at < known_from and j.lease_until is not null
+    union all
+    select d.id, d.token
+    from done_job d
+    where d.queue_id = q.id and d.done_at < known_from + interval '1 day'
+      and greatest(d.run_at, d.enqueued_at) < known_from and d.restore_data ? 'lease_end'
+    offset 0
+  ) a
+  -- The start of an attempt with a deadline follows from that deadline.
+  where not exists (
+    select from run_limit r where (r.job_id, r.token) = (a.id, a.token) and r.deadline is not null)
+  on conflict do nothing;
+
+  -- A job with its own keep_dead that died after a downgrade to 0002 has no row in dead_purge.
+  perform _schedule_dead_purges(array(
+    select d.id
+    from job_retention r
+    join dead_job d on d.id = r.job_id
+    where r.keep_dead < _longest_duration() and not d.blocks
+      and not exists (select from dead_purge p where (p.job_id, p.redrives) = (d.id, d.redrives))
+    order by d.id
+    for update of d));
+end $$;
+
+-- Before release 0006, an UPDATE of the view schedules changed paused without tick_at. Such a
+-- schedule is paused, because resuming it could start jobs that nobody expects.
+do $$
+declare
+  names constant text[] := array(
+    select s.name from schedule s
+    where s.paused <> (s.tick_at = 'infinity') and not _is_subscriber()
+    order by s.name
+    for update);
+begin
+  if names = '{}' then
+    return;
+  end if;
+  -- The trigger schedule_edited could reject other old edits. It ignores a change of tick_at.
+  update schedule set tick_at = '-infinity' where name = any (names);
+  update schedule set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
+  where name = any (names);
+  perform set_config('pgq_install.warnings', array_append(
+    current_setting('pgq_install.warnings')::text[],
+    format('the upgrade has paused these schedules, because an UPDATE of their column paused had '
+      'not taken effect: "%s". Call resume_schedule for those that should run',
+      array_to_string(names, '", "')))::text, true);
 end $$;

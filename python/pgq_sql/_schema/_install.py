@@ -70,8 +70,6 @@ class Status:
     release: str
     damaged: bool = False
     """A restore or TRUNCATE has removed privileges or installation records."""
-    unused_tables: bool = False
-    """Empty history tables of release 0001 can be dropped."""
     former_name: str = ""
     """If the schema was renamed, the name that its functions still use."""
 
@@ -311,7 +309,7 @@ def migrate(
         with suppress(psycopg.DatabaseError):
             state = status(conn, schema)
             damaged = state.damaged
-            has_work = damaged or state.former_name or state.unused_tables or storage != UNCHANGED
+            has_work = damaged or state.former_name or storage != UNCHANGED
             if choose(state.release) == state.release and not has_work:
                 return Change(state.release, state.release)
         conn.rollback()  # Releases the read locks, which another migration may be waiting for.
@@ -343,13 +341,7 @@ def status(conn: psycopg.Connection[Any], schema: str) -> Status:
     if is_newer(run, schema, recorded):
         return Status(recorded)
     conn.rollback()  # A downgrade that holds other locks may need the version table.
-    owner = "select pg_get_userbyid(nspowner) = current_user from pg_namespace where nspname = %s"
-    is_owner = conn.execute(owner, [schema]).fetchone() == (True,)
-    return Status(
-        recorded,
-        damaged=_call(run, schema, "_installation_findings") is not None,
-        unused_tables=is_owner and _call(run, schema, "_empty_legacy_tables") is not None,
-    )
+    return Status(recorded, damaged=_call(run, schema, "_installation_findings") is not None)
 
 
 def _reject_router(run: Run, schema: str) -> None:
@@ -434,8 +426,8 @@ begin
   if current_setting('pgq_install.release') <> '{start}' then
     raise exception 'schema % is at %, this script starts from {start}',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Use a script for that release: a file of sql/plain, '
-        'pgq sql --from %s, or from_="%1$s" in a revision.',
+      using errcode = 'JQ006', hint = format('Use a script for that release: pgq sql --from %s, '
+        'from_="%1$s" in a revision, or a plain file (see docs/howto/migration-tools.md).',
         current_setting('pgq_install.release'));
   end if;
 end $$;"""

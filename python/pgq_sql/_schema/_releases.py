@@ -255,16 +255,13 @@ def _with_signature(statement: str, known: Definitions) -> str:
 def _drop_retired(release: str) -> Iterator[str]:
     """Yield the statements that drop the functions and views that only older releases have.
 
-    Running calls may need those of the committed release, and of the releases that the same
-    transaction passes through. After an upgrade by several releases, more than the retired
-    functions therefore stay until the next upgrade.
+    They cover all older releases, because the packages up to 0.12 left the functions of skipped
+    releases in place.
     """
-    still_installed = retired(release).keys()
     for older in path()[1 : path().index(release)]:
         later = path()[path().index(older) + 1 : path().index(release) + 1]
-        kept = {key for each in later for key in definitions(each)} | still_installed
-        if drops := list(_drop(older, kept)):
-            yield _when(f"{_COMMITTED} = any ('{{{','.join([BASE, *later])}}}')", drops)
+        kept = {key for each in later for key in definitions(each)} | retired(release).keys()
+        yield from _drop(older, kept)
 
 
 def _drop(release: str, kept: Collection[Key]) -> Iterator[str]:

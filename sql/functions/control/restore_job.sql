@@ -21,11 +21,6 @@ begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
   if not found then
-    select * into ended
-    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
-    for update;
-  end if;
-  if not found then
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';

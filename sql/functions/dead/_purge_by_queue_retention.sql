@@ -39,8 +39,6 @@ begin
     return _delete_dead_jobs(ids);
   end if;
 
-  -- A job that died under release 0002 has no row in dead_purge.
-  perform _schedule_dead_purges(kept);
   step := _purge_dead_range(queue_id, start, last_at, n);
   perform _spend_budget('dead', cardinality(kept));
   if step.complete then

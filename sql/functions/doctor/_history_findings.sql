@@ -20,10 +20,7 @@ begin
   if swept_at between clock - interval '1 hour' and clock then
     return;
   end if;
-  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
-    select from unnest(_expired_legacy_tables(yesterday)) t (part)
-    where pg_relation_size(t.part) > 0)
-  then
+  if lower(_expiry_days('done_job_expiring')) < yesterday then
     return query
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',

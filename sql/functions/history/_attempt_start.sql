@@ -6,8 +6,6 @@
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
 --         at the attempt's deadline. Whatever gives a lease another end must call _record_start
 --         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.
---         No job is claimed before run_at or enqueued_at, so they show whether release 0002 may
---         have changed the lease.
 --         Call it as _history_row is called, so that the planner inlines it.
 create or replace function _attempt_start(j job)
 returns table (started_at timestamptz)
@@ -19,9 +17,7 @@ as $$
       from attempt_start s where s.job_id = j.id and s.token = j.token),
     (select r.deadline - r.max_run_time
       from run_limit r where r.job_id = j.id and r.token = j.token),
-    case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
-        < pg_sequence_last_value('starts_known_from')) is not true
-      and j.worker <> 'pop'
+    case when j.worker <> 'pop'
       and not exists (
         select from custom_lease c
         where c.queue_id = _queue_of(j.lane_id)

@@ -14,9 +14,6 @@ set jit = off
 as $$
 begin
   delete from done_job d where d.id = job_id;
-  if not found then
-    delete from done_job_legacy d where d.id = job_id;
-  end if;
   return found;
 end
 $$;

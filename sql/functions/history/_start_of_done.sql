@@ -24,8 +24,6 @@ begin
   leased.token := ended.token;
   leased.lane_id := _lane_id(ended.queue_id);
   leased.settings := ended.settings;
-  leased.run_at := ended.run_at;
-  leased.enqueued_at := ended.enqueued_at;
   leased.worker := ended.worker;
   leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
   return (select s.started_at from _attempt_start(leased) s);

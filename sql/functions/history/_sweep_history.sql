@@ -15,7 +15,7 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := _expired_legacy_tables(today);
+  expired regclass[] := '{}'::regclass[];
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
@@ -44,10 +44,8 @@ begin
     begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
-      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
-      -- new rows.
-      continue when pg_partition_root(part) is not null
-        and (upper(_expiry_days(part)) <= today) is not true;
+      -- An ack may have written to the partition before the lock was granted.
+      continue when (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then

@@ -103,7 +103,7 @@ begin
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (
-      select from (table done_job union all table done_job_legacy) d
+      select from done_job d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;

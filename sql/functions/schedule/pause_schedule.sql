@@ -16,8 +16,7 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
+  where s.name = target.name and not s.paused;
   return found;
 end
 $$;

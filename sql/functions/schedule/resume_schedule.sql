@@ -15,8 +15,7 @@ declare
   tick timestamptz;
 begin
   perform _check_caller('resume_schedule');
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  if not target.paused and target.tick_at < 'infinity' then
+  if not target.paused then
     return false;
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,

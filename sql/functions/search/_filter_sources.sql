@@ -7,11 +7,10 @@ returns text[]
 language sql
 immutable
 return case
-  when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
+  when filter ->> 'state' is null then '{job,dead_job,done_job}'::text[]
   else
     case when filter -> 'state' ?| '{ready,scheduled,waiting,suspended,running}'
       or filter -> 'state' ?| _substate_names() then array['job'] end
     || case when filter -> 'state' ? 'dead' then array['dead_job'] end
-    || case when filter -> 'state' ?| '{done,cancelled}'
-      then array['done_job', 'done_job_legacy'] end
+    || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
 end;

@@ -83,15 +83,11 @@ begin
       null, false, d.dedup_key, d.settings, null, d.dead_at
     from dead_job d
     union all
-    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+    select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
       null, false, d.dedup_key, d.settings, null, d.done_at
-    from (
-      select 'done_job' as source, * from done_job
-      union all
-      select 'done_job_legacy', * from done_job_legacy
-    ) d
+    from done_job d
   ),
   selected as not materialized (
     select s.* from stored s where s.source = any (only_sources)

@@ -31,9 +31,7 @@ begin
     return array(select j.id from job j where j.payload @> payload_has limit n);
   elsif source = 'dead_job' then
     return array(select d.id from dead_job d where d.payload @> payload_has limit n);
-  elsif source = 'done_job' then
-    return array(select d.id from done_job d where d.payload @> payload_has limit n);
   end if;
-  return null;
+  return array(select d.id from done_job d where d.payload @> payload_has limit n);
 end
 $$;

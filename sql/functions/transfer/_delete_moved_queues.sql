@@ -43,10 +43,8 @@ begin
     delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
-  ), legacy as (
-    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
   )
-  select array(table live union all table dead), array(table done union all table legacy)
+  select array(table live union all table dead), array(table done)
   into unfinished, finished;
   if new_shard is not null then
     -- get_result also finds a job through the error history of its dead letter.

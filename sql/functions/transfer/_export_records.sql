@@ -130,7 +130,7 @@ begin
     select x.*
     from unnest(queue_ids) q (id)
     cross join lateral (
-      select * from (table done_job union all table done_job_legacy) r
+      select * from done_job r
       where r.queue_id = q.id and r.keep_until > clock
       offset 0
     ) x

@@ -24,7 +24,7 @@ begin
     union all
     select d.id, null from dead_job d where d.queue_id = q.id
     union all
-    select d.id, d.outcome from (table done_job union all table done_job_legacy) d
+    select d.id, d.outcome from done_job d
     where d.queue_id = q.id and d.keep_until > clock
     offset 0
   ) x

@@ -40,7 +40,7 @@ begin
         where d.id = l.id
         union all
         select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
-        from (table done_job union all table done_job_legacy) d
+        from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
       ) s (queue_id, enqueued_at, settings, payload, headers, ran)

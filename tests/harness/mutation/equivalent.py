@@ -149,9 +149,6 @@ EQUIVALENT = {
     "pause_children/fence/j.lease_until is null": "suspend repeats the check",
     "promote/fence/j.lease_until is null": "a running job is already due",
     "require_lease/clock/j.lease_until > _now()": "same reason as for ack",
-    "restore_job/clock/d.keep_until > _now()": (
-        "a job in legacy history has no row in done_job to wait for"
-    ),
     "resume_group/clock/paused_until = _now()": "the pause has ended either way",
     "set_group_limits/clock/_now()": "changes only when a sweep deletes the unused row",
     "settle_and_claim/clock/_now() (after queues[1]; observed_at :=)": (

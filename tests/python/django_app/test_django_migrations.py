@@ -144,6 +144,41 @@ def test_another_app_can_use_the_schema_until_its_migration_is_reversed(project,
     assert _install.installed(conn) == "0001"
 
 
+def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(new_project, connect, conn):
+    new_project.write("shop/migrations/__init__.py", "")
+    new_project.write(
+        "shop/migrations/0001_initial.py",
+        """
+        from django.db import migrations
+
+        class Migration(migrations.Migration):
+            dependencies = [("pgq_sql", "0005_package_0_5")]
+            operations = [
+                migrations.RunSQL("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q', '7')")
+            ]
+        """,
+    )
+    new_project.write(
+        "shop/migrations/0002_later.py",
+        f"""
+        from django.db import migrations
+
+        class Migration(migrations.Migration):
+            dependencies = [
+                ("shop", "0001_initial"), ("pgq_sql", "{NEWEST}_package_0_{int(NEWEST)}")
+            ]
+        """,
+    )
+    new_project.script(f"""{START}
+        call_command("migrate", "shop", "0001")
+        assert release() == "0005"
+        call_command("migrate")
+    """)
+    migrated = connect(new_project.dsn)
+    assert catalog.read(migrated) == catalog.read(conn)
+    assert migrated.execute("select payload from pgq_sql.claim('q', 'w')").fetchall() == [(7,)]
+
+
 def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, conn):
     new_project.script(f"""{START}
         for name in {RELEASES!r}:

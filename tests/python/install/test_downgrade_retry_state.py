@@ -1,13 +1,9 @@
 """A downgrade leaves no live job that would start its own retries again."""
 
-from concurrent.futures import ThreadPoolExecutor
-
 import psycopg
 import pytest
 
-from pgq_sql._schema import _install
-from support.install.upgrade import migrate, script, value
-from support.postgres.servers import wait_for_lock
+from support.install.upgrade import migrate, value
 
 pytestmark = pytest.mark.before_release
 
@@ -48,19 +44,6 @@ def test_downgrade_deletes_a_state_that_no_live_job_needs(conn, call):
     assert value(conn, "select schema_version()") == "0006"
     migrate(conn, "0007")
     assert value(conn, "select count(*) from get_retry_state(1)") == 0
-
-
-@pytest.mark.parametrize("error", [None, "error"])
-def test_call_that_a_downgrade_overtakes_fails(conn, connect, error):
-    owner = connect(autocommit=False)
-    owner.execute(script(_install.installed(owner), "0006"))
-    pid = conn.info.backend_pid
-    with ThreadPoolExecutor() as pool:
-        call = pool.submit(conn.execute, "select save_retry_state(1, 1, 1, error => %s)", [error])
-        wait_for_lock(connect(), pid)
-        owner.commit()
-        assert call.exception().sqlstate == "JQ006"
-    assert value(conn, "select count(*) from retry_state") == 0
 
 
 def test_retry_state_does_not_prevent_the_removal_of_the_schema(conn):

@@ -13,7 +13,6 @@ import psycopg
 import pytest
 
 from pgq_sql._local_server._launcher import installations
-from pgq_sql._schema import _releases
 from support.fixtures import CHOICE
 from support.install import plain_sql
 from support.install.install_methods import INSTALL_METHODS, alembic
@@ -165,16 +164,7 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
 
     if start == PREVIOUS:
         assert upgraded == new
-        return
-    # Running calls need the private functions of the skipped releases. Release 0001 has stored the
-    # cancelled job in a daily table.
-    skipped = {key.name for release in OLDER[:-1] for key in _releases.definitions(release)}
-    found_entries, new_entries = (set(map(sort_grants, each)) for each in (upgraded, new))
-    assert new_entries - found_entries == set()
-    for entry in found_entries - new_entries:
-        found = re.match(r"(?:FUNCTION |COLUMN )?(?:(_\w+)\(|done_job_\d{8}[ _.;])", entry)
-        assert found, entry
-        assert found[1] is None or found[1] in skipped, entry
+    assert sorted(map(sort_grants, upgraded)) == sorted(map(sort_grants, new))
 
 
 def test_the_file_of_changes_dumps_like_a_new_installation(server, conn, database, role, bindir):

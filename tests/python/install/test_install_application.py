@@ -25,6 +25,7 @@ from support.install.install_methods import (
     NEWEST,
     ODD_SCHEMA,
     alembic,
+    alembic_project,
     application,
     pgq,
     psql,
@@ -190,6 +191,25 @@ def test_a_revision_can_be_added_later(
     revision(project, "app_4", "'app_3'", again)
     alembic(empty_database, "upgrade", "head", cwd=project)
     assert read(engine)["version_table"] == [NEWEST]
+
+
+@pytest.mark.parametrize("driver", ["psycopg", pytest.param("none", marks=pytest.mark.slow)])
+def test_a_history_that_pins_an_old_release_runs_on_an_empty_database(
+    driver, empty_database, engine, conn, tmp_path
+):
+    alembic_project(tmp_path, driver)
+    install = """pgq_sql.alembic.upgrade(op, to="0007")
+    op.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q', '7')")"""
+    revision(tmp_path, "app_1", None, install)
+    later = f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", from_="0007")'
+    revision(tmp_path, "app_2", "'app_1'", later)
+    if driver == "none":
+        psql(empty_database, text=alembic(None, "upgrade", "head", "--sql", cwd=tmp_path).out)
+    else:
+        alembic(empty_database, "upgrade", "head", cwd=tmp_path)
+    assert read(engine) == catalog.read(conn)
+    with engine.connect() as connection:
+        assert connection.scalar(sa.text("select payload from pgq_sql.claim('q', 'w')")) == 7
 
 
 def test_our_alembic_in_a_given_transaction(engine: sa.Engine) -> None:

@@ -113,8 +113,7 @@ def test_the_history_replays_on_a_new_database(project, first, empty_database, t
     project.add(UPGRADE, "alter table public.one add column two int")
     project.migrate(empty_database)
     assert applied(project, target) == 2
-    # An upgrade keeps the old private functions that running calls may still use.
-    assert catalog.read(target)["functions"].items() >= expected["functions"].items()
+    assert catalog.read(target) == expected
     assert_a_job_runs(target)
 
 

@@ -12,6 +12,7 @@ from psycopg import sql
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE
 from support.install.restore import assert_queues_work, populate, same_rows
+from support.install.upgrade import PREVIOUS, previous_in_ci
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
@@ -39,6 +40,12 @@ values (-txid_current(), 1, 0, 'acked', now(), now(), 1, 1, 1, '{}', now(), 'inf
 """
 """Inserted directly, because keep_done can be infinite only from PostgreSQL 17 on."""
 
+HISTORY = """
+set search_path = pgq_sql;
+select create_queue('q', keep_done => '3 days');
+select cancel(job_id) from enqueue_many('q', '{1,2}')
+"""
+
 SEQUENCES: LiteralString = """
 select format('select setval(%L, %s)', format('%I.%I', schemaname, sequencename), last_value)
 from pg_sequences where schemaname = 'pgq_sql' and last_value is not null
@@ -62,7 +69,7 @@ def publisher(pytestconfig):
 
 
 @pytest.mark.parametrize("via_root", [False, pytest.param(True, marks=pytest.mark.slow)])
-@pytest.mark.parametrize("release", ["0001", pytest.param("head", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("release", previous_in_ci(["0001", PREVIOUS], also="0001"))
 def test_a_replica_follows_and_takes_over(publisher, release, via_root):
     server, bindir = publisher
     worker, password = server.create_role()
@@ -74,8 +81,9 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         server.admin(old) as there,
         server.admin(new) as here,
     ):
-        _install.migrate(server.dsn(old, server.owner), to=release)
+        _install.migrate(server.dsn(old, server.owner), to="0001")
         before = populate(conn, worker)
+        _install.migrate(server.dsn(old, server.owner), to=release)
         copy_schema(bindir, server.dsn(old), server.dsn(new))
         subscribe(there, here, server.dsn(old), via_root)
         try:
@@ -83,7 +91,9 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
             catch_up(there, here)
             for name in (new, old):
                 _install.migrate(server.dsn(name, server.owner))
-                conn.execute(KEPT_FOREVER)
+                # Release 0001 would publish this row through the root twice: now and in its move.
+                if not (via_root and scalar(conn, "select schema_version()") == "0001"):
+                    conn.execute(KEPT_FOREVER)
             conn.execute("select grant_access(%s, 'worker')", [worker])
             here.execute(
                 f"alter subscription moving refresh publication with (copy_data = {not via_root})"
@@ -92,13 +102,37 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
             catch_up(there, here)
         finally:
             here.execute("drop subscription moving")
+        moved.execute("select pgq_sql.repair()")
         same_rows(moved, conn)
-        for table in ("done_job", "done_job_legacy"):
-            moved.execute(f"delete from pgq_sql.{table} where id < 0")
-        _install.migrate(server.dsn(new, server.owner))
+        moved.execute("delete from pgq_sql.done_job where id < 0")
         for (statement,) in conn.execute(SEQUENCES).fetchall():
             moved.execute(statement)
         assert_queues_work(moved, server.dsn(new, worker, password), before)
+
+
+def test_a_replica_keeps_the_history_of_0001_if_its_publisher_is_not_upgraded(publisher):
+    server, bindir = publisher
+    with (
+        server.database() as old,
+        server.database() as new,
+        psycopg.connect(server.dsn(new, server.owner), autocommit=True) as moved,
+        server.admin(old) as there,
+        server.admin(new) as here,
+    ):
+        _install.migrate(server.dsn(old, server.owner), to="0001")
+        there.execute(HISTORY)
+        _install.migrate(server.dsn(old, server.owner), to=PREVIOUS)
+        copy_schema(bindir, server.dsn(old), server.dsn(new))
+        subscribe(there, here, server.dsn(old), via_root=False)
+        try:
+            _install.migrate(server.dsn(new, server.owner))
+            assert scalar(there, "select pgq_sql.discard_done(1)") == "discarded"
+            catch_up(there, here)
+        finally:
+            here.execute("drop subscription moving")
+        assert scalar(moved, "select array(select job_id from pgq_sql.done_jobs)") == [2]
+        moved.execute("select pgq_sql.repair()")
+        assert scalar(moved, "select array(select job_id from pgq_sql.list_jobs())") == [2]
 
 
 def copy_schema(bindir: Path, source: str, target: str) -> None:

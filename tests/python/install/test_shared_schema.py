@@ -12,7 +12,7 @@ from support.install.install_methods import NEWEST, pgq, psql, run
 from support.install.releases import installation
 from support.install.restore import login, programs
 from support.install.shared_schema import add_application, application
-from support.install.upgrade import OLDER, column, value
+from support.install.upgrade import OLDER, PREVIOUS, column, value
 from support.schema import catalog
 
 SHARED = "Shared with pgq_sql. It has the tables of the shop."
@@ -75,20 +75,18 @@ class TestList:
         for path, text in build_sql_objects.build().items():
             assert path.read_text() == text, "run make sql"
 
-    @pytest.mark.parametrize("package", ["0.8", pytest.param("0.9", marks=pytest.mark.slow)])
-    def test_an_earlier_package_hides_later_functions_from_alembic(self, package, database, conn):
-        """These packages read the names that they do not know from the source of _own_objects."""
+    def test_the_previous_package_hides_later_functions_from_alembic(self, database, conn):
+        """It reads the names that it does not know from the source of _own_objects."""
         conn.execute("create function pgq_sql.mine() returns integer return 1")
-        done = run(installation(package).python, "-c", PRINT_COMPARED_FUNCTIONS, database)
+        python = installation(f"0.{int(PREVIOUS)}").python
+        done = run(python, "-c", PRINT_COMPARED_FUNCTIONS, database)
         assert done.out.splitlines() == ["pgq_sql.mine()"]
 
     def test_has_the_objects_of_each_release(self, empty_database, empty):
         empty.execute("set search_path = pgq_sql")
         for release in (*OLDER, NEWEST):
             _install.migrate(empty_database, to=release)
-            functions = set(column(empty, FUNCTIONS))
-            assert _releases.functions(release) <= functions
-            assert functions <= _shared_schema.own_functions(release)
+            assert set(column(empty, FUNCTIONS)) == _releases.functions(release)
             assert set(column(empty, RELATIONS)) <= _shared_schema.own_relations(release)
             # conflicts.sql recognizes these by their comments.
             assert [text for text in column(empty, PRIVATE_COMMENTS) if "Private" not in text] == []

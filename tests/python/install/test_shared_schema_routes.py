@@ -8,7 +8,7 @@ import pytest
 
 from pgq_sql._schema import _install
 from support.install import plain_sql
-from support.install.install_methods import INSTALL_METHODS, NEWEST, psql
+from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.shared_schema import add_application, application
 from support.install.upgrade import (
     OLDER,
@@ -19,7 +19,6 @@ from support.install.upgrade import (
     value,
 )
 from support.integrations.django_project import Project
-from support.postgres.servers import ROOT
 
 pytestmark = pytest.mark.one_version
 
@@ -155,12 +154,3 @@ def test_migrations_that_end_at_earlier_releases(route, empty_database, conn, ro
         done = migrate(start, end, tmp_path)
         assert application(conn) == before, end
         assert ("Upgrade to 0007" in done.out + done.err) == (end < "0007")
-
-
-@pytest.mark.parametrize("start", ["0003", "0004", "0005"])
-@pytest.mark.slow
-def test_a_frozen_file_revokes_privileges_as_the_guide_warns(start, empty_database, conn, role):
-    _install.migrate(empty_database, to=start)
-    conn.execute(f"create table pgq_sql.orders (); grant insert on pgq_sql.orders to {role}")
-    psql(empty_database, "-f", ROOT / f"sql/plain/upgrade_from_{start}.sql")
-    assert not value(conn, "select has_table_privilege(%s, 'pgq_sql.orders', 'insert')", role)

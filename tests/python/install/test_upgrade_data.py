@@ -210,7 +210,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
 ):
     before = catalog.read(conn)
     method(database, older, NEWEST, tmp_path)
-    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
+    assert catalog.read(conn) == fresh_catalog
     method(database, NEWEST, older, tmp_path)
     assert without_kept(conn, older) == before
 
@@ -275,32 +275,21 @@ def without_kept(conn, release):
         return catalog.read(conn)
 
 
-def without_skipped(conn, fresh, start):
-    """Return the catalog without the private functions that stay after skipping a release."""
-    upgraded = catalog.read(conn)
-    releases = OLDER[OLDER.index(start) : -1]
-    needed = {key.name for release in releases for key in _releases.definitions(release)}
-    for signature in upgraded["functions"].keys() - fresh["functions"].keys():
-        assert signature.startswith("_")
-        assert signature.partition("(")[0] in needed
-        del upgraded["functions"][signature]
-    return upgraded
-
-
-@from_0001
-@pytest.mark.one_version
-def test_each_upgrade_drops_the_functions_that_the_one_before_it_kept(conn, fresh_catalog):
-    for release in (*OLDER[1:], NEWEST):
-        migrate(conn, release)
+@pytest.mark.parametrize("older", [PREVIOUS], indirect=True)
+def test_upgrade_drops_the_functions_that_an_earlier_one_left(conn, fresh_catalog):
+    """The packages up to 0.12 keep the private functions of the releases that they skip."""
+    conn.execute(_releases.definitions("0001")["function", "_settled"])
+    conn.execute("comment on function _settled is 'Private.'")
+    migrate(conn)
     assert catalog.read(conn) == fresh_catalog
 
 
-def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalog):
+def test_upgrade_restores_edited_and_dropped_functions(conn, fresh_catalog):
     conn.execute("alter function claim set jit = on; drop function pause_queue")
     conn.execute("alter function ack reset search_path")
     conn.execute("alter function _link_committed set jit = on")  # created with its table
     migrate(conn)
-    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
+    assert catalog.read(conn) == fresh_catalog
     assert conn.execute(UNEXPECTED_FINDINGS).fetchall() == []
 
 
@@ -335,25 +324,17 @@ def test_empty_catalog_equals_a_fresh_one(
     previous = catalog.read(conn)
     for _ in range(2):
         migrate(conn)
-        assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
+        assert catalog.read(conn) == fresh_catalog
         migrate(conn, older)
         assert without_kept(conn, older) == previous
 
 
-@from_0001
-def test_upgrade_drops_empty_partitions(
-    older: str, conn: Connection, fresh_catalog: catalog.Catalog
-) -> None:
-    conn.execute("select create_queue('q', keep_done => '3 days')")
-    migrate(conn)
-    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
-
-
 def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:
     populate(conn)
+    # The daily tables of release 0001 are dropped.
     tables = column(
         conn,
-        "select tableoid from done_job"
+        "select tableoid from done_job where schema_version() > '0001'"
         " union select unnest('{job,dead_job,link,dedup}'::regclass[])",
     )
     query = """

@@ -1,14 +1,13 @@
-"""A migration does not fail, deadlock or indefinitely block concurrent calls."""
+"""A migration by one release does not fail, deadlock or indefinitely block concurrent calls."""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from functools import cache
-from itertools import product, starmap
 from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING
@@ -18,14 +17,11 @@ import pytest
 from pgq_sql._schema import _releases
 from support.install.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.install.upgrade import (
-    OLDER,
     PREVIOUS,
     Connection,
     column,
     installed,
     migrate,
-    oldest_and_previous_in_ci,
-    previous_in_ci,
     script,
     value,
 )
@@ -70,16 +66,11 @@ CALLS = {
     "view": "select count(*) = 1 from all_jobs where job_id = 1",
 }
 ACK = "select ack(2, 1) = 'acked'"
-
-IN_CI = [PREVIOUS, NEWEST]
-IN_LAB = OLDER[:-1]
-
-
-def slow(*values):
-    return pytest.param(*values, marks=pytest.mark.slow)
+# Every migration needs a lock that conflicts with this one.
+BLOCK = "lock table access_grant in row exclusive mode"
 
 
-@pytest.fixture(params=oldest_and_previous_in_ci(IN_CI) + [slow(release) for release in IN_LAB])
+@pytest.fixture(params=[PREVIOUS, pytest.param(NEWEST, marks=pytest.mark.one_version)])
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
@@ -91,8 +82,7 @@ def end(start: str) -> str:
     return PREVIOUS if start == NEWEST else NEWEST
 
 
-# Only this upgrade locks the views and the history.
-from_0001 = pytest.mark.parametrize("start", ["0001"], indirect=True)
+upgrade_only = pytest.mark.parametrize("start", [PREVIOUS], indirect=True)
 
 
 @pytest.fixture(scope="module")
@@ -130,14 +120,6 @@ def begin(conn: Connection, statement: str) -> Connection:
     return conn
 
 
-def start_blocked_upgrade(session: Session, pool: ThreadPoolExecutor) -> Future[None]:
-    """Start an upgrade, and return when it waits for a lock."""
-    migrator = session()
-    upgrade = pool.submit(migrate, migrator)
-    wait_for_lock(session(), migrator.info.backend_pid)
-    return upgrade
-
-
 def check_calls(conn: Connection, release: str) -> None:
     for name, call in CALLS.items():
         assert value(conn, call), name
@@ -157,25 +139,8 @@ def test_open_producer_does_not_block_the_migration(
     assert {"1", "2"} <= set(claimed)
 
 
-@pytest.mark.parametrize("statement", ["table jobs", "table done_jobs", CALLS["get_job"], ACK])
-@from_0001
-@pytest.mark.sample(2)
-def test_calls_succeed_while_the_upgrade_retries(
-    statement: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
-) -> None:
-    blocker = begin(session(), statement)
-    upgrade = start_blocked_upgrade(session, pool)
-    check_calls(conn, "0001")
-    assert not upgrade.done()
-    blocker.commit()
-    history = column(conn, "select job_id from done_jobs order by 1")
-    upgrade.result()
-    assert column(conn, "select job_id from done_jobs order by 1") == history
-    check_calls(conn, NEWEST)
-
-
 @pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
-@from_0001
+@upgrade_only
 def test_upgrade_keeps_rows_committed_while_it_waits(
     method: str,
     database: str,
@@ -187,10 +152,10 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
 ) -> None:
     """A REPEATABLE READ snapshot from the start of the upgrade lacks the job and the grant."""
     observer = as_role()
-    blocker = begin(session(), "select cancel(31)")
+    blocker = begin(session(), f"select cancel(31); {BLOCK}")
     setting = "default_transaction_isolation = 'repeatable read'"
     conn.execute(f"alter database {conn.info.dbname} set {setting}".encode())
-    upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, "0001", NEWEST, tmp_path)
+    upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
     waiting = "select pid from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
     wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
     blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
@@ -199,7 +164,7 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
         with pytest.raises(AssertionError, match="overlaps a change of privileges") as failed:
             upgrade.result()
         assert "end $release$" not in str(failed.value)
-        upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, "0001", NEWEST, tmp_path)
+        upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
     upgrade.result()
     assert value(conn, "select state from get_job(31)") == "cancelled"
     assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"
@@ -214,7 +179,6 @@ def test_open_consumer_adds_a_child_before_and_acks_after(end: str, ack, session
     assert value(conn, "select state from get_job(2)") == "waiting"
 
 
-@pytest.mark.parametrize("start", ["0006", NEWEST], indirect=True)
 def test_open_consumer_with_failures_and_crashes_does_not_block_the_migration(end, session, conn):
     conn.execute("select create_queue('short', max_attempts => 9, visibility_timeout => '1 ms')")
     conn.execute("select enqueue('short')")
@@ -248,35 +212,33 @@ def test_open_producer_keeps_its_dependency(
     assert column(conn, claim) == ["1"]
 
 
-@pytest.mark.parametrize("first", [ACK, "table jobs", "table queues", "table access_grant"])
-@from_0001
-@pytest.mark.sample(2)
-def test_no_lock_order_causes_a_deadlock(
-    first: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
-) -> None:
-    """A transaction holds one lock that the upgrade needs, then requests the others."""
-    caller = begin(session(), first)
-    upgrade = start_blocked_upgrade(session, pool)
-    assert value(caller, CALLS["view"])
-    check_calls(caller, "0001")
+@upgrade_only
+def test_another_lock_order_causes_no_deadlock(session, conn, pool):
+    """A transaction holds the last lock that the upgrade needs, then requests an earlier one."""
+    caller, migrator = begin(session(), "select discard_done(0)"), session()
+    upgrade = pool.submit(migrate, migrator)
+    wait_for_lock(conn, migrator.info.backend_pid)
+    caller.execute(BLOCK)
+    check_calls(caller, PREVIOUS)
+    assert not upgrade.done()
     caller.commit()
     upgrade.result()
     check_calls(conn, NEWEST)
 
 
-@from_0001
+@upgrade_only
 def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
     database: str, session: Session, conn: Connection
 ) -> None:
     before = catalog.read(conn)
-    blocker = begin(session(), ACK)
+    blocker = begin(session(), BLOCK)
     error = pgq(database, "migrate", env={"PGOPTIONS": "-c lock_timeout=300ms"}, fails=True).err
-    assert "could not lock pgq_sql.done_job" in error
+    assert "could not lock pgq_sql.access_grant" in error
     assert f"process {blocker.info.backend_pid}" in error
     assert "Traceback" not in error
     blocker.commit()
     assert catalog.read(conn) == before
-    check_calls(conn, "0001")
+    check_calls(conn, PREVIOUS)
     migrate(session())
     check_calls(conn, NEWEST)
 
@@ -296,31 +258,19 @@ PAUSED = {
     "ack before delete": (ACK, "select require_lease(2, 1)", 1),
     "create_queue before insert": (CALLS["create_queue"], PAUSE.format("lane"), 0),
     "sweep": (CALLS["sweep"], PAUSE.format("passed_over"), 0),
-}
-# These wait for a lock of the upgrade from 0001.
-BLOCKED = {
-    "ack before history insert": (ACK, None, 1),
-    "cancel into empty partition": ("select cancel(31) = 'cancelled'", None, 1),
-    "create_queue before partition": ("select create_queue('n', keep_done => '99 days')", None, 0),
-    "alter_queue": ("select alter_queue('q', keep_done => '99 days')", None, 0),
-    "get_job": (CALLS["get_job"], None, 0),
-    # The old bodies of these two do not read done_job_legacy; compatibility.md says so.
-    "list_jobs": ("select count(*) = 10 from list_jobs('q', n => 10)", None, 0),
-    "queue_stats": ("select ready > 0 from queue_stats('q')", None, 0),
+    # These continue with the history.
+    "list_jobs": ("select count(*) > 0 from list_jobs('q', 'done')", "lock table dead_job", 0),
+    "queue_stats": ("select ready > 0 from queue_stats('q')", "lock table dead_job", 0),
 }
 
 
-@pytest.mark.parametrize(
-    ("start", "case"),
-    [*product(["0001"], BLOCKED), *product(IN_CI, PAUSED), *starmap(slow, product(IN_LAB, PAUSED))],
-    indirect=["start"],
-)
+@pytest.mark.parametrize("case", PAUSED)
 @pytest.mark.sample(2)
 def test_call_in_progress_succeeds_after_the_migration(
     case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
     """The call starts in the old functions and resumes after the migration commits."""
-    call, lock, finished = (PAUSED | BLOCKED)[case]
+    call, lock, finished = PAUSED[case]
     caller, migrator, blocker = session(), session(), session()
     check_calls(caller, start)  # Compiles the old functions and caches their plans.
     history = value(conn, "select count(*) from done_jobs")
@@ -331,8 +281,7 @@ def test_call_in_progress_succeeds_after_the_migration(
             " select id, 'g' from queue where name = 'unused'"
         )
     migrator.execute(script(start, end))
-    if lock:
-        begin(blocker, lock)
+    begin(blocker, lock)
     result = pool.submit(value, caller, call)
     wait_for_lock(conn, caller.info.backend_pid)
     migrator.commit()
@@ -342,7 +291,6 @@ def test_call_in_progress_succeeds_after_the_migration(
     check_calls(caller, end)
 
 
-@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
 def test_open_readers_and_consumers_do_not_block_a_change_of_functions(end, session, conn):
     caller = begin(session(), f"table all_jobs; table queues; {ACK}")
     migrate(session(), end)
@@ -351,7 +299,6 @@ def test_open_readers_and_consumers_do_not_block_a_change_of_functions(end, sess
     assert value(conn, "select state from get_job(2)") == "done"
 
 
-@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
 def test_migration_waits_for_a_change_of_privileges(start, end, session, conn, pool, as_role):
     observer, migrator = as_role(), session()
     granting = begin(session(), f"select grant_access('{observer.info.user}', 'observer')")
@@ -409,7 +356,6 @@ def test_prepared_statements_succeed_after_the_migration(
     assert returns_rows() == before
 
 
-@pytest.mark.parametrize("start", previous_in_ci([*OLDER, NEWEST]), indirect=True)
 def test_migration_keeps_every_function_that_running_calls_need(end: str, conn: Connection) -> None:
     """The OID must also stay the same, because a running statement refers to it."""
     query = """
@@ -421,8 +367,8 @@ def test_migration_keeps_every_function_that_running_calls_need(end: str, conn: 
         conn,
         "select string_agg(coalesce(pg_get_function_sqlbody(oid), prosrc), ' ')"
         " from pg_proc where pronamespace = 'pgq_sql'::regnamespace and proname <> all (%s)",
-        # _own_objects lists the names of all releases, and calls none of them.
-        ["_own_objects", *(key.subject.name for key in retired)],
+        # The first two list the names of all releases, and call none of them.
+        ["_own_objects", "_early_objects", *(key.subject.name for key in retired)],
     )
     called = set(re.findall(r"\b(_\w+)\s*\(", bodies))
     assert "_now" in called

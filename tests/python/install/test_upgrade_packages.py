@@ -1,4 +1,4 @@
-"""The released packages, taken from the Git history, run on the newest schema."""
+"""The previous package, taken from the Git history, runs on the newest schema."""
 
 import json
 import os
@@ -8,19 +8,16 @@ import pytest
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
+from pgq_sql._schema._releases import definitions
 from pgq_sql._sql_interface._catalog import FUNCTIONS
 from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
 from support.install.install_methods import NEWEST, run
 from support.install.releases import tree
-from support.install.upgrade import OLDER, previous_in_ci
+from support.install.upgrade import PREVIOUS
 from support.integrations import task_values
 from support.postgres.cluster import new_shard
 from support.schema import catalog
-
-# Package 0.1 rejects a newer schema when a worker or a command starts.
-CHECKS_MIN_CLIENT = OLDER[1:]
-HAS_TASKS = OLDER[1:]
 
 # The first job upgrades the schema with the current package, while the old worker is running.
 PROGRAM = """
@@ -62,9 +59,9 @@ print(json.dumps(describe(received, set_fields=False)))
 
 
 @pytest.fixture(scope="module")
-def package(release):
-    """The folder in which Python imports the package of `release`."""
-    return tree(f"0.{int(release)}") / "python"
+def package():
+    """The folder in which Python imports the previous package."""
+    return tree(f"0.{int(PREVIOUS)}") / "python"
 
 
 def old_pgq(package, dsn, *arguments, fails=False):
@@ -72,16 +69,14 @@ def old_pgq(package, dsn, *arguments, fails=False):
     return done.err if fails else done.out
 
 
-@pytest.mark.parametrize("release", previous_in_ci(also=OLDER[0]), scope="module")
-def test_client_and_worker_continue_after_an_upgrade(release, package, empty_database):
-    assert f"to {release}" in old_pgq(package, empty_database, "migrate")
+def test_client_and_worker_continue_after_an_upgrade(package, empty_database):
+    assert f"to {PREVIOUS}" in old_pgq(package, empty_database, "migrate")
     run(sys.executable, "-c", PROGRAM, dsn=empty_database, cwd=package)
     with Client(empty_database) as client:
         assert client.check() == NEWEST
         assert [job.payload for job in client.list_jobs(state="dead")] == ["fails"]
 
 
-@pytest.mark.parametrize("release", previous_in_ci(CHECKS_MIN_CLIENT, also="0002"), scope="module")
 def test_worker_and_commands_start_on_the_newest_schema(package, database, conn):
     before = catalog.read(conn)
     assert f"is at {NEWEST}: nothing to do" in old_pgq(package, database, "migrate")
@@ -94,11 +89,10 @@ def test_worker_and_commands_start_on_the_newest_schema(package, database, conn)
     assert json.loads(old_pgq(package, database, "doctor", "--json")) == []
 
 
-@pytest.mark.parametrize("release", previous_in_ci(CHECKS_MIN_CLIENT), scope="module")
 def test_router_forwards_to_upgraded_shards(
-    release, package, router_server, server, template, empty_database
+    package, router_server, server, template, empty_database
 ):
-    _install.migrate(empty_database, to=release, shard=0)
+    _install.migrate(empty_database, to=PREVIOUS, shard=0)
     with router_server.database() as name, new_shard(server, template, 1) as second:
         router = router_server.dsn(name)
         old_pgq(package, router, "router", "install", empty_database)
@@ -112,24 +106,18 @@ def test_router_forwards_to_upgraded_shards(
             assert client.enqueue("after", {}).job_id >> 46 == 1
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
             # Only the package of the shards' release knows the routes of its new functions.
-            added = any(function.release > release for function in FUNCTIONS.values())
+            added = any(("function", name) not in definitions(PREVIOUS) for name in FUNCTIONS)
             output = old_pgq(package, router, "router", "upgrade", fails=added)
             assert ("Upgrade the package" if added else f"at release {NEWEST}") in output
             assert upgrade_router(router) == client.schema_version() == NEWEST
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
 
 
-@pytest.mark.parametrize("release", previous_in_ci(HAS_TASKS), scope="module")
 def test_worker_runs_the_tasks_of_the_current_package(package, database, client):
     tasks = Tasks(client)
-    # Package 0.2 rejects a Decimal that equals a float of the same argument, also in its own jobs.
-    cases = [
-        (index, annotation, value)
-        for index, (annotation, value) in enumerate(task_values.EXACT)
-        if annotation is not task_values.Measurement
-    ]
-    for index, annotation, value in cases:
+    for index, (annotation, value) in enumerate(task_values.EXACT):
         task_values.echo(tasks, annotation, f"echo{index}").enqueue(value)
     folder = os.path.dirname(task_values.__file__)
     out = run(sys.executable, "-c", TASK_WORKER, folder, dsn=database, cwd=package).out
-    assert json.loads(out) == task_values.describe([case[2] for case in cases], set_fields=False)
+    values = [value for _, value in task_values.EXACT]
+    assert json.loads(out) == task_values.describe(values, set_fields=False)

@@ -88,14 +88,6 @@ def test_a_claim_skips_a_locked_expired_job_of_another_queue(stage):
     stage.race(Race(given, "cancel(1)", late(CLAIM), None, [(2, "dead", 0, 0)]))
 
 
-def test_job_in_legacy_history_is_restored_once(stage):
-    stage.select(*cancelled)
-    stage.conn.execute(
-        "with moved as (delete from done_job returning *) insert into done_job_legacy table moved"
-    )
-    stage.race(Race([], RESTORE, RESTORE, "live", READY, waits=True))
-
-
 def test_restored_job_holds_a_key_whose_window_ended_during_the_lock_wait(stage):
     stage.select(*cancelled, "enqueue('q', dedup_key => 'k', dedup_for => '1 h')", CLAIM)
     assert stage.select("ack(2, 1)") == "acked"

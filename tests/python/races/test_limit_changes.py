@@ -16,7 +16,6 @@ from support.schema.injection import BLOCK, blocked_call, inject, insert_at, red
 CLAIM = "array(select job_id from claim('q', 'w', 20) order by 1)"
 RECHECK = "_retry_unparks(1, 1000)"
 RECORDS = "count(*) from passed_over"
-OLD_KEY = "_group_lock_key(1, '')"
 CHANGES = {
     "pause_group": "pause_group('q', 'other')",
     "resume_group": "resume_group('q', 'paused')",
@@ -234,17 +233,3 @@ def test_a_change_and_the_keyless_jobs_of_a_policy_do_not_meet(opened, claim_fir
         assert overlap(stage, claim, change) is True
     else:
         assert overlap(stage, change, claim) == 1
-
-
-def test_a_claim_records_its_groups_during_a_change_of_release_0003(stage):
-    session = stage.session()
-    with session.transaction():
-        run_step(session, f"pg_advisory_xact_lock({OLD_KEY})")
-        session.execute("update group_setting set paused_until = _now()")
-        assert stage.select(CLAIM, RECHECK, CLAIM) == []
-    assert_slots_are_used(stage, {"resume_group"})
-
-
-def test_a_change_waits_for_a_claim_of_release_0003(stage):
-    old_claim = f"pg_advisory_xact_lock_shared({OLD_KEY})"
-    assert overlap(stage, old_claim, CHANGES["resume_group"], waits=True) is True

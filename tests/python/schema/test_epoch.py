@@ -112,9 +112,7 @@ def test_installations_use_different_lock_keys(database, conn):
 
 def test_every_setting_name_contains_the_installation():
     lines = (ROOT / "sql/pgq_sql.sql").read_text().splitlines()
-    # Only release 0001 writes the second one.
-    other = ("dead-letter", "current_setting('pgq_sql.links'")
-    names = [line for line in lines if "'pgq_sql." in line and not any(x in line for x in other)]
+    names = [line for line in lines if "'pgq_sql." in line and "dead-letter" not in line]
     assert names
     assert [line for line in names if "::regclass::oid" not in line] == []
 

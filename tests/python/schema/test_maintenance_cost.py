@@ -2,7 +2,6 @@
 
 import pytest
 
-from pgq_sql._schema import _install
 from support.postgres.sql import scalar
 from support.schema.cost import STOPPED_CLOCK, buffers
 from support.schema.injection import inject, wrap
@@ -128,15 +127,3 @@ def test_sweep_restores_a_missing_lane(db):
     db.execute("select enqueue('q', priority => 1, group_key => 'g')")
     db.execute("delete from lane where id = _lane_id(1, 1); select sweep()")
     assert scalar(db, CLAIM) == 1
-
-
-@pytest.mark.slow
-def test_producer_that_registered_under_release_0001_is_seen(database, conn, connect):
-    _install.migrate(database, to="0001", downgrade=True)
-    conn.execute("set search_path = pgq_sql; select create_queue('q')")
-    producer = connect(autocommit=False)
-    producer.execute("select pgq_sql.enqueue('q', priority => 5)")
-    run_at = scalar(producer, "select run_at from pgq_sql.job")
-    _install.migrate(database)
-    assert not scalar(conn, "select _no_open_producer(_lane_id(1, 5))")
-    assert scalar(conn, "select _producer_horizon(_lane_id(1, 5), %s)", run_at) == run_at

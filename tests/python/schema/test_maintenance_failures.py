@@ -4,7 +4,6 @@ import psycopg
 import pytest
 
 from harness.races.interleaving import CLOCK
-from pgq_sql._schema import _install
 from support.install.install_methods import pgq
 
 CLAIM = "select payload from pgq_sql.claim('q', 'w')"
@@ -71,13 +70,10 @@ def test_sweep_until_done_removes_all_expired_history(database, conn):
     assert conn.execute("select id from pgq_sql.done_job").fetchall() == [(0,)]
 
 
-@pytest.mark.parametrize("written_by", ["0001", "head"])
-def test_history_expires_without_ddl(database, conn, admin, written_by):
-    _install.migrate(database, to=written_by, downgrade=True)
+def test_history_expires_without_ddl(conn, admin):
     conn.execute("""
         select pgq_sql.create_queue('q', keep_done => '1 day');
         select pgq_sql.enqueue('q'), pgq_sql.pop('q')""")
-    _install.migrate(database)
     conn.execute(CLOCK.read_text())
     admin.execute("""
         create function no_ddl() returns event_trigger language plpgsql
@@ -91,7 +87,3 @@ def test_history_expires_without_ddl(database, conn, admin, written_by):
     assert [conn.execute(HISTORY).fetchone() for _ in range(2)] == [(1,), (0,)]
     conn.execute("reset test.ahead")
     assert conn.execute("select job_id from pgq_sql.done_jobs").fetchall() == [(2,)]
-
-    admin.execute("drop event trigger no_ddl")
-    _install.migrate(database)
-    assert conn.execute("select from pg_class where relname ~ '^done_job_[0-9]'").fetchall() == []

@@ -127,7 +127,9 @@ def test_a_downgrade_removes_the_option_and_an_upgrade_counts_again(client, job_
     migrate(conn, "0005")
     assert "the downgrade removes the option max_crashes from all queues" in notices
     assert column(conn, "select name from pgq_sql.queue_options") == ["max_backlog"]
-    crash(client, job_id, times=2)
+    for _ in range(2):
+        conn.execute("select pgq_sql.claim('q', 'killed', visibility_timeout => '1 ms')")
+        conn.execute("select pg_sleep(0.002), pgq_sql.sweep_queue('q')")
     migrate(conn)
     assert client.crashing_jobs() == []
     crash(client, job_id, times=3)

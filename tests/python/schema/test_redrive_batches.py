@@ -1,5 +1,6 @@
 """A redrive in batches reaches every job that can return, or warns that jobs may be left."""
 
+import psycopg
 import pytest
 
 from pgq_sql import Client
@@ -148,13 +149,13 @@ def test_a_batch_of_dead_letters_in_locked_trees_warns(client, connect, warnings
 @pytest.mark.parametrize("release", ["0001", "0002", "0003", "0004", "0005", "0006"])
 @pytest.mark.sample(5)
 def test_orphans_of_an_earlier_release_are_passed_over(old_database):
+    with psycopg.connect(old_database, autocommit=True) as conn:
+        conn.execute("""
+            set search_path = pgq_sql;
+            select create_queue('parents'), create_queue('q');
+            select enqueue('parents'), enqueue('q', parent_id => 1), enqueue('q')""")
+        conn.execute("select dead_letter(job_id, token) from claim('q', 'w', 2)")
+        conn.execute("select ack(job_id, token) from claim('parents', 'w')")
+    _install.migrate(old_database)
     with Client(old_database) as client:
-        client.create_queue("parents")
-        client.create_queue("q")
-        client.enqueue("q", parent_id=client.enqueue("parents").job_id)
-        later = client.enqueue("q").job_id
-        for job in client.claim("q", "w", n=2):
-            client.dead_letter(job.job_id, job.token)
-        end_parent(client)
-        _install.migrate(old_database)
-        assert redrive(client, 1) == [later]
+        assert redrive(client, 1) == [3]

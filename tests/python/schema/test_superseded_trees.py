@@ -3,6 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
+import psycopg
 import pytest
 
 from pgq_sql import Client
@@ -151,12 +152,17 @@ def test_a_tree_stays_superseded_after_an_import(client, empty_database):
 
 @pytest.mark.parametrize("release", ["0005"])
 def test_a_tree_that_release_0005_has_superseded_stays_dead(old_database):
+    tree = """select enqueue_tree('{"queue": "q", "on_dead": "cancel",
+        "options": {"external_id": "e"}, "children": [{"on_dead": "cancel", "children": [{}]}]}')"""
+    with psycopg.connect(old_database, autocommit=True) as conn:
+        conn.execute("set search_path = pgq_sql")
+        for statement in ("select create_queue('q')", tree, "select dead_letter_job(3)", tree):
+            conn.execute(statement)
+        assert [len(conn.execute("select pop('q')").fetchall()) for _ in range(4)] == [1, 1, 1, 0]
+    _install.migrate(old_database)
     with Client(old_database) as client:
-        client.create_queue("q")
-        ids = superseded(client)
-        _install.migrate(old_database)
-        assert client.restore_job(ids["b"]) == "duplicate"
-        assert change(client, "redrive") == {ids["a"]: "parent ended"}
+        assert client.restore_job(2) == "duplicate"
+        assert change(client, "redrive") == {3: "parent ended"}
 
 
 @pytest.mark.parametrize("is_cancelled", [False, True])

@@ -8,7 +8,7 @@ import pytest
 from starlette.testclient import TestClient
 
 from harness.races.interleaving import CLOCK
-from pgq_sql import Client, InvalidArgument, Worker
+from pgq_sql import InvalidArgument, Worker
 from pgq_sql.web import create_app
 from support.commands.cli import pgq
 from support.postgres.servers import wait_until
@@ -97,8 +97,6 @@ def test_a_downgrade_waits_for_the_pause_and_for_control(client, database, as_ro
     assert "has an end" in pgq(database, *downgrade, fails=True).err
     client.pause_queue("q")
     pgq(database, *downgrade)
-    with Client(database) as older:
-        assert older.resume_queue("q")
-    pgq(database, "alter", "q", "--max-attempts", "3")
     pgq(database, "migrate")
+    assert client.resume_queue("q")
     client.grant_access(role, "control")

@@ -1,9 +1,7 @@
 """doctor warns of expired history that nobody sweeps."""
 
-import psycopg
 import pytest
 
-from pgq_sql._schema._install import migrate
 from support.postgres.sql import scalar
 
 
@@ -48,16 +46,3 @@ def test_no_warning_while_sweeps_catch_up(conn, unfinished):
     assert findings(conn) == []
     set_clock(conn, "2090-01-01 13:01")
     assert len(findings(conn)) == 1
-
-
-@pytest.mark.parametrize("release", ["0001"])
-def test_history_of_the_first_release(old_database):
-    with psycopg.connect(old_database, autocommit=True) as conn:
-        finish_job(conn, "1 day")
-        migrate(old_database)
-        assert findings(conn) == []
-        set_clock(conn, "2090-01-01 12:00")
-        assert len(findings(conn)) == 1
-        conn.execute("select sweep()")
-        set_clock(conn, "2091-01-01 12:00")
-        assert findings(conn) == []

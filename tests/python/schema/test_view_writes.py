@@ -227,8 +227,8 @@ def test_migrations_with_a_view_of_the_application(old_database):
             update app.plans set paused = not paused where name <> 's';
             update app.plans set cron = '* * * * *' where name = 's'""")
         migrate(old_database)
-        # The functions complete the edits that had no effect.
-        assert scalar(conn, "select pause_schedule('off') and resume_schedule('on')")
+        assert scalar(conn, "select bool_and(paused) from app.plans where name <> 's'")
+        assert scalar(conn, "select resume_schedule('on')")
         conn.execute("select schedule('s', 'a', '* * * * *')")
         assert scalar(conn, "select next_run_at < now() + '2 min' from app.plans where name = 's'")
         consistent = "select bool_and(paused = (next_run_at is null)) from app.plans"

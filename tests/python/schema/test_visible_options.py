@@ -148,16 +148,9 @@ def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
     assert 'an imported job needs queue "refunds"' in caplog.text
 
 
-def test_an_earlier_schema_shows_nothing_until_its_upgrade(client, database):
-    client.schedule("s", "q", cron="@yearly", options=HOOK)
+def test_a_death_before_release_0006_may_have_had_a_follow_up_job(client, database):
     client.dead_letter_job(enqueue(client))
     _install.migrate(database, to="0005", downgrade=True)
-    assert client.list_schedules()[0].options is None
-    assert pgq_json(database, "job", "1")["options"] is None
-    assert pgq(database, "redrive", "1", "--dry-run").err == ""
-    with TestClient(create_app(database, auth=lambda _: True)) as web:
-        for path in ("/jobs/1", "/jobs/1/redrive", "/schedules"):
-            assert web.get(path).status_code == 200
     _install.migrate(database)
     assert "may have been enqueued" in pgq(database, "redrive", "1").err
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import re
 import shutil
 import subprocess
 from collections.abc import Callable
@@ -300,6 +299,15 @@ def begin_release(tree, release, up="", down=""):
     tree.write(f"migrations/releases/{release}/down.sql", down)
 
 
+def test_freeze_rejects_what_an_earlier_release_has_retired(tree):
+    tree.write("sql/tables/thing.sql", f"-- Retired in release 0001.\n{TABLE}")
+    begin_release(tree, "0002")
+    tree.schema_version("0002")
+    tree.build()
+    assert "has retired sql/tables/thing.sql: delete" in tree.build("--freeze", fails=True)
+    assert not build_sql.is_frozen(tree.root)
+
+
 def changes(tree, release="0002"):
     """Build, and return what the release stores."""
     tree.build()
@@ -352,8 +360,6 @@ def test_a_release_needs_steps_that_lock_the_relations_it_changes(tree):
 
 
 RELEASES = ("0001", "0002", "0003", "0004")
-# The functions that each release removes.
-RETIRED = {"0002": {"_first()", "_uses_first()"}, "0003": {"_second()"}}
 VIEW_COMMENT = "comment on column things.id is 'The id.';\n"
 
 
@@ -476,43 +482,29 @@ def move(request, releases, empty_database, conn, monkeypatch):
     return move
 
 
-def retired(conn, expected):
-    """Assert that the catalog is `expected` except for extra functions, and return those."""
-    found = catalog.read(conn)
-    extra = found.get("functions", {}).keys() - expected.get("functions", {}).keys()
-    for name in extra:
-        del found["functions"][name]
-    assert found == expected
-    return extra
-
-
 @pytest.mark.parametrize(
     "route",
     [
-        # Each stop is a release and, after a colon, the releases whose removed functions remain.
-        "0001 0002:0002 0003:0003 0004 0003 0002 0001 base",
-        "0002 0001 0003:0002,0003 0004 0001 0004:0002,0003 base",
-        "0003 0002 0004:0003 0002 base 0004 base",
+        "0001 0002 0003 0004 0003 0002 0001 base",
+        "0002 0001 0003 0004 0001 0004 base",
+        "0003 0002 0004 0002 base 0004 base",
     ],
 )
 def test_every_route_gives_the_catalog_of_a_direct_installation(route, move, conn, direct):
-    for stop in route.split():
-        release, *removers = re.split("[:,]", stop)
+    for release in route.split():
         move(release)
-        assert retired(conn, direct[release]) == {n for r in removers for n in RETIRED[r]}, stop
+        assert catalog.read(conn) == direct[release], release
     assert catalog.leftovers(conn) == {}
 
 
-def test_migrations_in_one_transaction_keep_the_functions_of_the_committed_release(
-    releases, empty_database, conn, direct
-):
+def test_one_transaction_can_migrate_two_schemas(releases, empty_database, conn, direct):
     _install.migrate(empty_database, to="0001")
     with conn.transaction():
         for release in RELEASES[1:]:
             for schema in ("other", "pgq_sql"):
                 _install.apply(conn.execute, schema, lambda _, release=release: release)
         assert conn.execute("show check_function_bodies").fetchone() == ("on",)
-    assert retired(conn, direct["0004"]) == RETIRED["0002"] | RETIRED["0003"]
+    assert catalog.read(conn) == direct["0004"]
     assert catalog.read(conn, "other") == direct["0004"]
 
 
@@ -524,7 +516,7 @@ def test_a_migration_restores_what_was_edited_or_dropped(start, end, move, conn,
         create or replace function _top() returns bigint return -1;
         drop function _z_zero cascade""")
     move(end)
-    assert retired(conn, direct[end]) == set()
+    assert catalog.read(conn) == direct[end]
 
 
 def test_a_migration_does_not_wait_for_readers_of_unchanged_views(move, session):

@@ -97,11 +97,10 @@ select is(pg_temp.take('r', 1), 'r3', 'the other group continues');
 
 -- History of release 0001, expired history and dropped queues.
 select cancel(job_id) from enqueue('q', '"old"');
-with moved as (delete from done_job where payload = '"old"' returning *)
-insert into done_job_legacy table moved;
-update done_job_legacy set restore_data = null;
-select is(restore_job(pg_temp.id('old')), 'restored', 'a job in a legacy table is restored');
-select is((select count(*) from done_job_legacy), 0::bigint, 'it leaves that table');
+update done_job set restore_data = null where payload = '"old"';
+select is(restore_job(pg_temp.id('old')), 'restored', 'a job without restore_data is restored');
+select is((select keep_done from job where payload = '"old"'),
+  (select keep_done from queue where name = 'q' and current), 'with the keep_done of its queue');
 select cancel(pg_temp.id('old')), drop_queue('q', force => true);
 select throws_ok(
   $$ select restore_job(pg_temp.id('old')) $$,

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(45);
+select plan(41);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -123,16 +123,6 @@ select is_empty(
   'select from custom_lease where queue_id not in (select id from queue where current)',
   'drop_queue deletes them');
 
--- Release 0002 renews a lease without recording its start.
-select pg_temp.second(49990), enqueue('old', '"l"'), pg_temp.take('old'), pg_temp.second(50000);
-update job set lease_until = _now() + '30 s' where payload = '"l"';
-select setval('starts_known_from', date_part('epoch', _now())::bigint - 1);
-select is(pg_temp.starts('l'), '-', 'a lease from before the upgrade has no start');
-select pg_temp.settle('heartbeat', 'l'), pg_temp.settle('ack', 'l');
-select is(pg_temp.starts('l'), '-', 'and does not get one');
-select enqueue('old', '"m"'), pg_temp.take('old');
-select is(pg_temp.starts('m'), '50000', 'a later one does');
-
 select pg_temp.id('a') as a, pg_temp.second(90000) \gset
 select is(get_started_at(:a), null, 'expired history');
 select is(get_started_at(-1), null, 'an unknown job');
@@ -163,11 +153,6 @@ select is(array(select token from attempt_start where job_id = pg_temp.id('kept'
 select dead_letter_job(job_id) from enqueue('q', '"waited"');
 select is_empty($$ select from attempt_start where job_id = pg_temp.id('waited') $$,
   'a job that dies without a lease stores no start');
-
-select pg_temp.at(date_trunc('second', _now() + '2 s')::text), create_queue('edge');
-select setval('starts_known_from', date_part('epoch', _now())::bigint);
-select enqueue('edge', '"edge"'), pg_temp.take('edge');
-select is(get_started_at(pg_temp.id('edge')), _now(), 'starts are known from that very second');
 
 select * from finish();
 rollback;

@@ -133,7 +133,7 @@ def _migrate_application(driver: str, dsn: str, start: str, end: str, folder: Pa
     old, new = sorted((start, end))
     project = folder / "upgrading_application"
     if not project.exists():
-        _alembic_project(project, driver)
+        alembic_project(project, driver)
         up = f"pgq_sql.alembic.upgrade(op, to={new!r}, from_={old!r})"
         down = f"pgq_sql.alembic.downgrade(op, to={old!r}, from_={new!r})"
         revision(project, "app_1", None, up, down)
@@ -240,7 +240,7 @@ def application(folder: Path, schema: str, driver: str) -> Path:
     folder = folder / "application"
     if folder.exists():
         return folder
-    _alembic_project(folder, driver)
+    alembic_project(folder, driver)
     for number, up, down in (
         (1, 'op.create_table("app_before", sa.Column("id", sa.Integer))',
          'op.drop_table("app_before")'),
@@ -257,7 +257,8 @@ def application(folder: Path, schema: str, driver: str) -> Path:
     return folder
 
 
-def _alembic_project(folder: Path, driver: str) -> None:
+def alembic_project(folder: Path, driver: str) -> None:
+    """Create an Alembic project without revisions."""
     (folder / "migrations/versions").mkdir(parents=True)
     (folder / "alembic.ini").write_text("[alembic]\nscript_location = %(here)s/migrations\n")
     (folder / "migrations/env.py").write_text(ENV.replace("DRIVER", driver))

@@ -1,0 +1,220 @@
+"""The upgrade to 0013 converts the rows that only the functions of earlier releases could read."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import cache
+
+import psycopg
+import pytest
+
+from pgq_sql._schema import _install
+from support.install.install_methods import INSTALL_METHODS, NEWEST
+from support.install.upgrade import (
+    PREVIOUS,
+    UNEXPECTED_FINDINGS,
+    column,
+    installed,
+    migrate,
+    oldest_and_previous_in_ci,
+    script,
+    value,
+)
+from support.pages import set_clock
+from support.postgres.servers import wait_for_lock
+from support.schema import catalog
+
+# Each job's payload names the case that it covers.
+UNDER_0001 = """
+select create_queue('q', keep_done => '3 days', visibility_timeout => '1 hour');
+select create_queue('long', keep_done => '10 years'), create_queue('brief', keep_done => '1 ms');
+select enqueue('q', '"done"'), enqueue('long', '"kept"'), enqueue('brief', '"expired"');
+select ack(job_id, token, '7') from unnest('{q,long,brief}'::text[]) q, claim(q, 'w');
+select cancel(job_id) from enqueue('q', '"cancelled"');
+
+select enqueue('q', '"renewed"'), enqueue('q', '"renewed and acked"');
+select heartbeat(job_id, token, '2 hours') from claim('q', 'w', 2);
+select enqueue('q', '"ready"');
+
+select schedule(name, 'q', '@yearly') from unnest('{running,paused,off,on}'::text[]) name;
+select pause_schedule('paused'), pause_schedule('on');
+update schedules set paused = not paused where name in ('off', 'on')
+"""
+UNDER_0003 = """
+select create_queue('dying', keep_dead => '1 hour');
+select enqueue('dying', '"own keep_dead"', options => '{"keep_dead": "2 days"}')"""
+UNDER_0002 = "select dead_letter(job_id, token) from claim('dying', 'w')"
+ACK = """select ack(job_id, token) from jobs where payload = '"renewed and acked"'"""
+
+HISTORY = "select to_jsonb(d) from done_jobs d order by job_id"
+FROM_0001 = ["done", "kept", "cancelled"]
+LISTED = "select payload from list_jobs() where payload #>> '{}' = any (%s) order by job_id"
+CHILDREN = "select count(*) from pg_inherits where inhparent = 'done_job_legacy'::regclass"
+
+from_previous = pytest.mark.parametrize("release", [PREVIOUS])
+
+
+def age(conn, release):
+    """Take an installation of 0001 to a release, and let those in between write their rows."""
+    conn.execute("set search_path = pgq_sql")
+    if release >= "0002":
+        migrate(conn, "0003")
+        conn.execute(UNDER_0003)
+        migrate(conn, "0002")
+        conn.execute(UNDER_0002)
+        migrate(conn, release)
+    conn.execute(ACK)
+
+
+@pytest.fixture(scope="module")
+def templates(server):
+    """Returns the template database of a release, which it creates on first use."""
+
+    def create(release):
+        name = stack.enter_context(installed(server, "0001", UNDER_0001))
+        with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
+            age(conn, release)
+        return name
+
+    with ExitStack() as stack:
+        yield cache(create)
+
+
+@pytest.fixture(scope="module")
+def fresh_catalog(server):
+    with psycopg.connect(server.dsn(server.template_of(NEWEST), server.owner)) as conn:
+        return catalog.read(conn)
+
+
+@pytest.fixture
+def template(templates, release):
+    return templates(release)
+
+
+@pytest.fixture
+def session(connect):
+    return lambda: connect(options="-c search_path=pgq_sql -c statement_timeout=60s")
+
+
+@pytest.fixture
+def conn(session):
+    return session()
+
+
+def id_of(conn, payload):
+    return value(conn, "select job_id from all_jobs where payload #>> '{}' = %s", payload)
+
+
+def check_history(conn):
+    assert column(conn, LISTED, [*FROM_0001, "expired"]) == FROM_0001
+    assert value(conn, "select restore_job(%s)", id_of(conn, "cancelled")) == "restored"
+    assert value(conn, "select discard_done(%s)", id_of(conn, "kept")) == "discarded"
+
+
+def check_starts(conn):
+    start = "select get_started_at(%s)"
+    for payload in ("renewed", "renewed and acked"):
+        assert value(conn, start, id_of(conn, payload)) is None, payload
+    claimed = dict(conn.execute("select payload, job_id from claim('q', 'w', 9)").fetchall())
+    assert claimed.keys() == {"ready", "cancelled"}
+    assert value(conn, start, claimed["ready"]) is not None
+
+
+def check_schedules(conn):
+    query = "select name, paused, next_run_at is null from schedules"
+    expected = {(name, True, True) for name in ("paused", "off", "on")}
+    assert set(conn.execute(query)) == {("running", False, False), *expected}
+    assert value(conn, "select resume_schedule('on')")
+    assert ("on", False, False) in set(conn.execute(query))
+
+
+def check_retention(conn, release):
+    dead = ["own keep_dead"] if release >= "0002" else []
+    for days, expected in ((1, dead), (5, [])):
+        set_clock(conn, "clock_timestamp()", days * 86400)
+        conn.execute("select sweep()")
+        assert column(conn, "select payload from dead_jobs") == expected
+    assert value(conn, "select count(*) from done_job") == 0
+
+
+@pytest.mark.parametrize("method", ["alembic", "pgq sql"])
+@pytest.mark.parametrize("release", oldest_and_previous_in_ci())
+def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, tmp_path):
+    history = column(conn, HISTORY)
+    done = INSTALL_METHODS[method].migrate(database, release, NEWEST, tmp_path)
+    assert 'had not taken effect: "off", "on".' in done.err
+    assert column(conn, HISTORY) == history
+    assert value(conn, "select count(*) from done_job_legacy") == 0
+    assert conn.execute(UNEXPECTED_FINDINGS).fetchall() == []
+    if release == "0012":  # Its running calls need the emptied tables.
+        conn.execute("select repair()")
+    assert catalog.read(conn) == fresh_catalog
+
+    check_history(conn)
+    check_starts(conn)
+    check_schedules(conn)
+    acks = "select ack(job_id, token) from jobs"
+    assert column(conn, acks) == ["acked"] * 3
+    check_retention(conn, release)
+
+
+@from_previous
+@pytest.mark.parametrize("end", [PREVIOUS, pytest.param("0001", marks=pytest.mark.slow)])
+def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
+    history = column(conn, HISTORY)
+    for release in (NEWEST, end, NEWEST):
+        migrate(conn, release)
+        assert column(conn, HISTORY) == history
+    check_history(conn)
+    migrate(conn, "base")
+    assert catalog.leftovers(conn) == {}
+
+
+@from_previous
+def test_the_move_blocks_no_call_and_hides_no_job_from_an_older_snapshot(session, conn):
+    history = column(conn, HISTORY)
+    reader, migrator = session(), session()
+    reader.execute("begin isolation level repeatable read; select 1")
+    migrator.execute(script(PREVIOUS, NEWEST))
+    assert column(conn, HISTORY) == history
+    assert column(conn, LISTED, FROM_0001) == FROM_0001
+    conn.execute("select enqueue('long')")
+    assert value(conn, "select ack(job_id, token) from claim('long', 'w')") == "acked"
+    migrator.commit()
+    assert column(reader, HISTORY) == history
+    assert column(conn, LISTED, FROM_0001) == FROM_0001
+
+    # The tables are not dropped while a transaction reads them.
+    conn.execute("select repair()")
+    assert value(conn, CHILDREN) > 0
+    reader.commit()
+    conn.execute("select repair()")
+    assert value(conn, CHILDREN) == 0
+
+
+@pytest.mark.parametrize("release", ["0001"])
+def test_a_row_that_the_snapshot_of_the_upgrade_misses_is_not_dropped(session, conn):
+    writer, migrator = session(), session()
+    job_id = id_of(conn, "ready")
+    writer.execute(f"begin; select cancel({job_id})")
+    migrator.execute("begin isolation level repeatable read")
+    with ThreadPoolExecutor() as pool:
+        upgrade = pool.submit(
+            _install.apply, _install.runner(migrator), "pgq_sql", lambda _: NEWEST
+        )
+        wait_for_lock(conn, migrator.info.backend_pid)
+        writer.commit()
+        upgrade.result()
+    migrator.commit()
+    assert value(conn, "select state from get_job(%s)", job_id) == "cancelled"
+    conn.execute("select repair()")
+    assert value(conn, CHILDREN) == 0
+    assert value(conn, "select restore_job(%s)", job_id) == "restored"
+
+
+@from_previous
+def test_unlogged_history_is_moved(conn):
+    # set_storage refuses an installation that has jobs.
+    conn.execute("select _apply_storage(true), setval('lost_ids', 0)")
+    migrate(conn)
+    assert column(conn, f"select finding from ({UNEXPECTED_FINDINGS}) f") == ["unlogged storage"]
+    check_history(conn)
