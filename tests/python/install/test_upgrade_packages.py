@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from datetime import timedelta
 
 import pytest
 
@@ -105,12 +106,19 @@ def test_router_forwards_to_upgraded_shards(
             client.create_queue("after")
             assert client.enqueue("after", {}).job_id >> 46 == 1
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
+            client.create_queue("moved", keep_done=timedelta(days=1))
+            client.enqueue("moved", "live")
+            client.cancel(client.enqueue("moved", "cancelled").job_id)
+            source = client.list_jobs(queue="moved")[0].job_id >> 46
+            old_pgq(package, router, "router", "move", "moved", 1 - source, "--yes")
+            moved = [(job.job_id >> 46, job.payload) for job in client.list_jobs(queue="moved")]
+            assert moved == [(1 - source, "live"), (1 - source, "cancelled")]
             # Only the package of the shards' release knows the routes of its new functions.
             added = any(("function", name) not in definitions(PREVIOUS) for name in FUNCTIONS)
             output = old_pgq(package, router, "router", "upgrade", fails=added)
             assert ("Upgrade the package" if added else f"at release {NEWEST}") in output
             assert upgrade_router(router) == client.schema_version() == NEWEST
-            assert [job.queue for job in client.list_jobs()] == ["before", "after"]
+            assert {job.queue for job in client.list_jobs()} == {"before", "after", "moved"}
 
 
 def test_worker_runs_the_tasks_of_the_current_package(package, database, client):
