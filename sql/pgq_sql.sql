@@ -428,8 +428,9 @@ set local pgq_install.added_functions = '{
 "_keeps_position(job,job_request,timestamp with time zone)",
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
-"_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
-"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
+"_known_options()", "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)",
+"_lane_lock_key(bigint)", "_lane_sample_size()",
+"_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
@@ -5213,45 +5214,44 @@ $$;
 
 comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
 
--- _option_keys: returns one row for each key that the `options` of a job, batch or queue may have.
+-- _known_options: returns one row for each key that the `options` of a job, batch or queue may have.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  `make sql` copies the rows to the Python package.
 --         type is the SQL type that the JSON value represents.
---         release is the first release that has the key.
 --         in_follow_up says whether the job that on_failure enqueues may have the option.
-create or replace function _option_keys()
-returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+create or replace function _known_options()
+returns table (name text, type text, applies_to text[], in_follow_up boolean)
 language sql
 immutable
 set search_path from current
 as $$
-  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  select v.name, v.type, v.applies_to::text[], v.in_follow_up
   from (
     values
-      ('attempt', 'integer', '0002', '{jobs}', false),
-      ('child_results', 'jsonb', '0002', '{jobs}', false),
-      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
-      ('dedup_offset', 'interval', '0002', '{jobs}', false),
-      ('external_id', 'text', '0002', '{jobs}', false),
-      ('group_order', 'text', '0002', '{queues}', false),
-      ('group_rate_interval', 'interval', '0003', '{queues}', false),
-      ('group_rate_limit', 'integer', '0003', '{queues}', false),
-      ('items', 'jsonb', '0002', '{batches}', false),
-      ('keep_dead', 'interval', '0003', '{jobs}', true),
-      ('keep_done', 'interval', '0002', '{jobs}', true),
-      ('last_error', 'text', '0002', '{jobs}', false),
-      ('max_backlog', 'integer', '0002', '{queues}', false),
-      ('max_crashes', 'integer', '0006', '{queues}', false),
-      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
-      ('on_failure', 'jsonb', '0005', '{jobs}', false),
-      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
-      ('suspended', 'boolean', '0002', '{jobs}', false)
-  ) v (name, type, release, applies_to, in_follow_up)
+      ('attempt', 'integer', '{jobs}', false),
+      ('child_results', 'jsonb', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '{jobs}', false),
+      ('dedup_offset', 'interval', '{jobs}', false),
+      ('external_id', 'text', '{jobs}', false),
+      ('group_order', 'text', '{queues}', false),
+      ('group_rate_interval', 'interval', '{queues}', false),
+      ('group_rate_limit', 'integer', '{queues}', false),
+      ('items', 'jsonb', '{batches}', false),
+      ('keep_dead', 'interval', '{jobs}', true),
+      ('keep_done', 'interval', '{jobs}', true),
+      ('last_error', 'text', '{jobs}', false),
+      ('max_backlog', 'integer', '{queues}', false),
+      ('max_crashes', 'integer', '{queues}', false),
+      ('max_run_time', 'interval', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '{jobs}', false),
+      ('retry_for', 'interval', '{queues,jobs}', true),
+      ('suspended', 'boolean', '{jobs}', false)
+  ) v (name, type, applies_to, in_follow_up)
 $$;
 
-comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+comment on function _known_options is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
 
 -- _own_objects: returns the signature of each function, and the name of each table, view, sequence
 -- and type, that this release or an earlier one installs.
@@ -5291,6 +5291,7 @@ begin
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -5474,7 +5475,7 @@ begin
     'It is a key in the options of '
       || coalesce((
         select array_to_string(o.applies_to, ' and ') || ', as in '
-        from _option_keys() o where o.name = setting), '')
+        from _known_options() o where o.name = setting), '')
       || array_to_string(option_of, ' and ') || '.',
     'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
       || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
@@ -9233,7 +9234,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = concat_ws(' ', _setting_hint(key),
           'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
@@ -9287,7 +9287,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), (
           select format(
@@ -9295,7 +9294,7 @@ begin
               ' Options of jobs: %s. Options of queues: %s.',
             string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
             string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
-          from _option_keys() o));
+          from _known_options() o));
   end if;
 end
 $$;
@@ -9566,7 +9565,7 @@ create or replace function _follow_up_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where o.in_follow_up);
+return array(select o.name from _known_options() o where o.in_follow_up);
 
 comment on function _follow_up_option_names is 'Private: returns the keys that the `options` of on_failure may have.';
 
@@ -9744,7 +9743,7 @@ create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
+return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
@@ -18579,7 +18578,6 @@ declare
   place integer := 0;
   detail text;
   hint text;
-  misplaced_option text;
 begin
   if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
     else items is not null end)
@@ -18613,10 +18611,9 @@ begin
       requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-      misplaced_option = column_name;
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, column = misplaced_option, datatype = place,
+      using errcode = sqlstate, datatype = place,
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;
@@ -20266,7 +20263,6 @@ declare
   parents bigint[] := array[]::bigint[];
   detail text;
   hint text;
-  misplaced_option text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
@@ -20296,10 +20292,9 @@ begin
         using errcode = '22023', hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     when others then
-      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-        misplaced_option = column_name;
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = sqlstate, hint = hint, column = misplaced_option,
+        using errcode = sqlstate, hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
@@ -28276,7 +28271,7 @@ returns text[]
 language sql
 immutable
 return array(
-  select o.name from _option_keys() o
+  select o.name from _known_options() o
   where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
 
 comment on function _queue_option_names is 'Private: returns the keys that `options` of create_queue and alter_queue may have.';
@@ -47593,6 +47588,36 @@ begin
 end
 $$;
 
+create or replace function _option_keys()
+returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '0002', '{jobs}', false),
+      ('child_results', 'jsonb', '0002', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
+      ('dedup_offset', 'interval', '0002', '{jobs}', false),
+      ('external_id', 'text', '0002', '{jobs}', false),
+      ('group_order', 'text', '0002', '{queues}', false),
+      ('group_rate_interval', 'interval', '0003', '{queues}', false),
+      ('group_rate_limit', 'integer', '0003', '{queues}', false),
+      ('items', 'jsonb', '0002', '{batches}', false),
+      ('keep_dead', 'interval', '0003', '{jobs}', true),
+      ('keep_done', 'interval', '0002', '{jobs}', true),
+      ('last_error', 'text', '0002', '{jobs}', false),
+      ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
+      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '0005', '{jobs}', false),
+      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
+      ('suspended', 'boolean', '0002', '{jobs}', false)
+  ) v (name, type, release, applies_to, in_follow_up)
+$$;
+
 comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
 
 comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
@@ -47600,6 +47625,8 @@ comment on function _limits_lock_key_0003 is 'Private: returns the key that rele
 comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
 
 comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+
+comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
 
 do $$ begin perform _finish_release(); end $$;
 

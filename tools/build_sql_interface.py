@@ -22,8 +22,6 @@ from typing import NamedTuple
 class Function(NamedTuple):
     """A public function, as the catalog and `_interface()` describe it."""
 
-    release: str
-    """The first release that has the function."""
     route: str
     """How a router forwards a call."""
     arguments: dict[str, str]
@@ -35,12 +33,10 @@ class Function(NamedTuple):
 
 
 class Option(NamedTuple):
-    """A key of the argument `options`, as `_option_keys()` describes it."""
+    """A key of the argument `options`, as `_known_options()` describes it."""
 
     type: str
     """The SQL type of the value. A `jsonb` value is sent unchanged."""
-    release: str
-    """The first release that has the key."""
     applies_to: tuple[str, ...]
     """One or more of queues, jobs and batches."""
     in_follow_up: bool
@@ -49,7 +45,7 @@ class Option(NamedTuple):
 '''
 
 FUNCTIONS = """
-select i.name, i.release, i.route, p.pronargs - p.pronargdefaults,
+select i.name, i.route, p.pronargs - p.pronargdefaults,
   array(
     select array[a.name, format_type(a.type, null)]
     from unnest(p.proargnames[1:p.pronargs], p.proargtypes::oid[]) a (name, type)),
@@ -69,7 +65,7 @@ order by i.name collate "C"
 VIEWS = """select name, route from pgq_sql._interface() where kind = 'view'
     order by name collate "C" """
 
-OPTIONS = """select name, type, release, applies_to, in_follow_up from pgq_sql._option_keys()
+OPTIONS = """select name, type, applies_to, in_follow_up from pgq_sql._known_options()
     order by name collate "C" """
 
 CAPABILITIES = """
@@ -85,17 +81,17 @@ order by name collate "C"
 def render(conn: psycopg.Connection[Any]) -> str:
     """Return the text of the module."""
     functions = []
-    for name, release, route, required, arguments, columns in conn.execute(FUNCTIONS):
+    for name, route, required, arguments, columns in conn.execute(FUNCTIONS):
         types = {
             argument: kind.replace("timestamp with time zone", "timestamptz")
             for argument, kind in arguments
         }
-        fields = (release, route, types, tuple(types)[:required], tuple(columns))
+        fields = (route, types, tuple(types)[:required], tuple(columns))
         functions.append(_wrapped(f"{name!r}: Function{fields}"))
     views = "".join(_wrapped(f"{name!r}: {route!r}") for name, route in conn.execute(VIEWS))
     options = "".join(
-        _wrapped(f"{name!r}: Option{(kind, release, tuple(applies_to), in_follow_up)}")
-        for name, kind, release, applies_to, in_follow_up in conn.execute(OPTIONS)
+        _wrapped(f"{name!r}: Option{(kind, tuple(applies_to), in_follow_up)}")
+        for name, kind, applies_to, in_follow_up in conn.execute(OPTIONS)
     )
     capabilities = "".join(
         _wrapped(f"{name!r}: {tuple(allowed)}") for name, allowed in conn.execute(CAPABILITIES)

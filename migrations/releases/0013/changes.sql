@@ -53,6 +53,72 @@ as $$
     'infinity') end
 $$;
 
+create or replace function _batch_requests(
+  shared job_request,
+  items jsonb,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[],
+  dedup_keys text[]
+)
+returns job_request[]
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  requests job_request[] := array[]::job_request[];
+  request job_request;
+  item jsonb;
+  place integer := 0;
+  detail text;
+  hint text;
+begin
+  if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
+    else items is not null end)
+  then
+    raise exception 'items must be an array with one element per payload' using errcode = '22023';
+  end if;
+  begin
+    for item in
+      select e.value
+      from rows from (generate_series(1, cardinality(payloads)), jsonb_array_elements(items))
+        e (ordinal, value)
+    loop
+      place := place + 1;
+      request := shared;
+      request.payload := payloads[place];
+      request.priority := priorities[place];
+      request.delay := delays[place];
+      request.run_at := run_ats[place];
+      request.headers := headers[place];
+      request.group_key := group_keys[place];
+      request.dedup_key := dedup_keys[place];
+      if request.dedup_key is null then
+        request.dedup_mode := null;
+        request.dedup_for := null;
+        request.dedup_max_wait := null;
+        request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
+      end if;
+      if item is not null then
+        request := _apply_item(request, coalesce(nullif(item, 'null'), '{}'));
+      end if;
+      requests[place] := request;
+    end loop;
+  exception when invalid_parameter_value or sqlstate 'JQ005' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, datatype = place,
+        detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
+        hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
+  end;
+  return requests;
+end
+$$;
+
 create or replace function _begin_wait(
   job_id bigint,
   name text,
@@ -91,6 +157,75 @@ begin
   then
     insert into job_wait (job_id, name, signals, sleep)
     values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
+  end if;
+end
+$$;
+
+create or replace function _check_node(node jsonb, depth integer, max_depth integer)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if jsonb_typeof(node) is distinct from 'object' then
+    raise exception 'a job must be a JSON object' using errcode = '22023';
+  end if;
+  if jsonb_typeof(node -> 'children') <> 'array' then
+    raise exception 'children must be a JSON array' using errcode = '22023';
+  end if;
+  if depth > max_depth then
+    raise exception 'the tree is too deep'
+      using errcode = '22023',
+        hint = format('max_depth allows %s levels below the root.', max_depth);
+  end if;
+  select k into key
+  from jsonb_object_keys(node) k
+  where k <> all ('{
+    queue,payload,priority,delay,run_at,max_attempts,visibility_timeout,expires_in,retry_backoff,
+    retry_factor,retry_delay,retry_max_delay,retry_jitter,group_key,dedup_key,dedup_mode,dedup_for,
+    dedup_max_wait,depends_on,on_dead,headers,options,children}')
+    and (k <> 'parent_id' or depth > 0)
+  limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
+  end if;
+end
+$$;
+
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = coalesce(_setting_hint(key), (
+          select format(
+            'Check its spelling and the version of the schema.'
+              ' Options of jobs: %s. Options of queues: %s.',
+            string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
+            string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
+          from _known_options() o));
   end if;
 end
 $$;
@@ -519,6 +654,12 @@ return case
     || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
 end;
 
+create or replace function _follow_up_option_names()
+returns text[]
+language sql
+immutable
+return array(select o.name from _known_options() o where o.in_follow_up);
+
 create or replace function _has_pending_link_flags()
 returns boolean
 language sql
@@ -664,6 +805,44 @@ begin
 end
 $$;
 
+create or replace function _job_option_names()
+returns text[]
+language sql
+immutable
+return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));
+
+create or replace function _known_options()
+returns table (name text, type text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '{jobs}', false),
+      ('child_results', 'jsonb', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '{jobs}', false),
+      ('dedup_offset', 'interval', '{jobs}', false),
+      ('external_id', 'text', '{jobs}', false),
+      ('group_order', 'text', '{queues}', false),
+      ('group_rate_interval', 'interval', '{queues}', false),
+      ('group_rate_limit', 'integer', '{queues}', false),
+      ('items', 'jsonb', '{batches}', false),
+      ('keep_dead', 'interval', '{jobs}', true),
+      ('keep_done', 'interval', '{jobs}', true),
+      ('last_error', 'text', '{jobs}', false),
+      ('max_backlog', 'integer', '{queues}', false),
+      ('max_crashes', 'integer', '{queues}', false),
+      ('max_run_time', 'interval', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '{jobs}', false),
+      ('retry_for', 'interval', '{queues,jobs}', true),
+      ('suspended', 'boolean', '{jobs}', false)
+  ) v (name, type, applies_to, in_follow_up)
+$$;
+
+comment on function _known_options is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
 create or replace function _missing_schedules(clock timestamptz)
 returns table (name text, application text, refused_at timestamptz)
 language plpgsql
@@ -799,6 +978,7 @@ begin
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -897,6 +1077,14 @@ begin
   return step.purged;
 end
 $$;
+
+create or replace function _queue_option_names()
+returns text[]
+language sql
+immutable
+return array(
+  select o.name from _known_options() o
+  where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
 
 create or replace function _recheck_groups(queue_id bigint, keys text[])
 returns bigint
@@ -1358,6 +1546,41 @@ $$;
 
 comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
 
+create or replace function _setting_hint(setting text)
+returns text
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  max_names constant integer := 8;
+  argument_of text[];
+  option_of text[];
+begin
+  -- Functions with options come first, because the rejected call is probably one of them. The
+  -- options of a single function are declared only in the section "Options" of its comment.
+  select
+    array_agg(i.name order by 'options' <> all (p.proargnames), p.proname)
+      filter (where setting = any (p.proargnames[1:p.pronargs])),
+    array_agg(i.name order by p.proname)
+      filter (where strpos(section, E'\n  ' || setting || ': ') > 0)
+  into argument_of, option_of
+  from _interface() i
+  join pg_proc p on p.proname = i.name::name
+  cross join split_part(obj_description(p.oid, 'pg_proc'), E'\nOptions:', 2) section
+  where p.pronamespace = (select c.relnamespace from pg_class c where c.oid = 'queue'::regclass);
+  return nullif(concat_ws(' ',
+    'It is a key in the options of '
+      || coalesce((
+        select array_to_string(o.applies_to, ' and ') || ', as in '
+        from _known_options() o where o.name = setting), '')
+      || array_to_string(option_of, ' and ') || '.',
+    'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
+      || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
+end
+$$;
+
 create or replace function _skip_stored_jobs()
 returns bigint
 language plpgsql
@@ -1646,6 +1869,80 @@ begin
     where d.application = list.application and d.outline = list.outline
       and d.replaced_at = status.replaced_at;
   end if;
+end
+$$;
+
+create or replace function enqueue_tree(
+  tree jsonb,
+  max_jobs integer default 10000,
+  max_depth integer default 50
+)
+returns table (ordinal bigint, job_id bigint, parent_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  item record;
+  request job_request;
+  target queue;
+  result record;
+  lineage bigint[];
+  queues text[];
+  parents bigint[] := array[]::bigint[];
+  detail text;
+  hint text;
+begin
+  if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
+  end if;
+  ordinal := 0;
+  for item in
+    select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
+  loop
+    continue when item.depth > 0 and lineage[item.depth] is null;
+    -- This block must not write, or each node would use a transaction id.
+    begin
+      perform _check_node(item.node, item.depth, max_depth);
+      request := jsonb_populate_record(null::job_request, item.node);
+      request.payload := coalesce(item.node -> 'payload', '{}');
+      request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+      queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _complete_request(target, request);
+    exception when data_exception then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    end;
+    parent_id := request.parent_id;
+    perform _set_tree_node(item.place);
+    result := _add_job(target, request);
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
+    if item.depth > 0 then
+      parents := parents || lineage[item.depth];
+    end if;
+    ordinal := ordinal + 1;
+    job_id := result.job_id;
+    outcome := result.outcome;
+    return next;
+  end loop;
+  perform _set_tree_node(null);
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
+  perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 end
 $$;
 
@@ -2181,6 +2478,8 @@ comment on function _expired_legacy_tables is null;
 
 comment on function _limits_lock_key_0003 is null;
 
+comment on function _option_keys is null;
+
 drop function _deferred_link_flags;
 
 drop function _empty_legacy_tables;
@@ -2188,3 +2487,5 @@ drop function _empty_legacy_tables;
 drop function _expired_legacy_tables;
 
 drop function _limits_lock_key_0003;
+
+drop function _option_keys;

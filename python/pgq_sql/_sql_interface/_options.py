@@ -1,4 +1,4 @@
-"""The types of the keywords that set a job's options. `_option_keys()` declares the SQL keys."""
+"""The types of the keywords that set a job's options. `_known_options()` declares the SQL keys."""
 
 from __future__ import annotations
 

@@ -33,7 +33,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = concat_ws(' ', _setting_hint(key),
           'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');

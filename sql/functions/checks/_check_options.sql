@@ -23,7 +23,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), (
           select format(
@@ -31,7 +30,7 @@ begin
               ' Options of jobs: %s. Options of queues: %s.',
             string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
             string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
-          from _option_keys() o));
+          from _known_options() o));
   end if;
 end
 $$;

@@ -6,4 +6,4 @@ create or replace function _follow_up_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where o.in_follow_up);
+return array(select o.name from _known_options() o where o.in_follow_up);

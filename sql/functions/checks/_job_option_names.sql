@@ -8,4 +8,4 @@ create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
+return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));

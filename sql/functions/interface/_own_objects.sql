@@ -36,6 +36,7 @@ begin
     '_is_maintained_by_others(bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',

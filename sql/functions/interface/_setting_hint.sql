@@ -33,7 +33,7 @@ begin
     'It is a key in the options of '
       || coalesce((
         select array_to_string(o.applies_to, ' and ') || ', as in '
-        from _option_keys() o where o.name = setting), '')
+        from _known_options() o where o.name = setting), '')
       || array_to_string(option_of, ' and ') || '.',
     'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
       || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');

@@ -27,7 +27,6 @@ declare
   place integer := 0;
   detail text;
   hint text;
-  misplaced_option text;
 begin
   if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
     else items is not null end)
@@ -61,10 +60,9 @@ begin
       requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-      misplaced_option = column_name;
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, column = misplaced_option, datatype = place,
+      using errcode = sqlstate, datatype = place,
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;

@@ -27,7 +27,6 @@ declare
   parents bigint[] := array[]::bigint[];
   detail text;
   hint text;
-  misplaced_option text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
@@ -57,10 +56,9 @@ begin
         using errcode = '22023', hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     when others then
-      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-        misplaced_option = column_name;
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = sqlstate, hint = hint, column = misplaced_option,
+        using errcode = sqlstate, hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;

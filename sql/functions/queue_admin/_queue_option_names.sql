@@ -9,5 +9,5 @@ returns text[]
 language sql
 immutable
 return array(
-  select o.name from _option_keys() o
+  select o.name from _known_options() o
   where 'queues' = any (o.applies_to) and o.name <> 'retry_for');

@@ -48,7 +48,7 @@ def dsn_with(role, conn):
 def worker(dsn, folder, *flags):
     env = {**os.environ, "PGQ_DSN": dsn}
     arguments = ["worker", f"{MODULE}:tasks", *flags]
-    return start_module("pgq_sql.cli", arguments, folder, cwd=folder, env=env)
+    return start_module("pgq_sql", arguments, folder, cwd=folder, env=env)
 
 
 def test_worker_runs_both_kinds_with_headers_and_middleware(shop, dsn_with, tmp_path):

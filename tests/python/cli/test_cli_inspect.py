@@ -339,7 +339,7 @@ def test_totals_row():
 def test_reader_closes_the_pipe_early(database, client):
     client.enqueue_many("mails", ["x" * 1000] * 500)
     for arguments, first in (("--json", "["), ("", "id")):
-        command = f"'{sys.executable}' -m pgq_sql.cli jobs {arguments} -n 500 | head -n 1"
+        command = f"'{sys.executable}' -m pgq_sql jobs {arguments} -n 500 | head -n 1"
         done = subprocess.run(
             ["sh", "-c", command],
             env={**os.environ, "PGQ_DSN": database},

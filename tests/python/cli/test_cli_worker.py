@@ -123,7 +123,7 @@ def worker(dsn, folder, *arguments, fails=False):
 def started(dsn, folder, *arguments):
     """Fork a worker that the test can send signals to. Its output goes to files in `folder`."""
     env = {**os.environ, "PGQ_DSN": dsn}
-    return forked.start_module("pgq_sql.cli", ["worker", *arguments], folder, cwd=folder, env=env)
+    return forked.start_module("pgq_sql", ["worker", *arguments], folder, cwd=folder, env=env)
 
 
 def wait_for_exit(process, folder):
@@ -282,7 +282,7 @@ def test_drain_timeout_releases_jobs(database, client, folder):
 def test_second_signal_stops_immediately(database, client, folder):
     client.enqueue("mails", "wait")
     # A fork would skip the interpreter's shutdown, which the running handler must not block.
-    command = [sys.executable, "-m", "pgq_sql.cli", "worker", "jobs:HANDLERS", "--dsn", database]
+    command = [sys.executable, "-m", "pgq_sql", "worker", "jobs:HANDLERS", "--dsn", database]
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
         try:
             wait_for_handlers(folder)

@@ -1,4 +1,4 @@
-"""Each option of `_option_keys()` is in all the places that cannot be derived from it."""
+"""Each option of `_known_options()` is in all the places that cannot be derived from it."""
 
 import inspect
 from pathlib import Path

@@ -16,7 +16,6 @@ from support.install.releases import PREVIOUS_PACKAGE, tree
 from support.install.upgrade import (
     OLDER,
     PREVIOUS,
-    oldest_and_previous_in_ci,
     previous_in_ci,
     value,
 )
@@ -88,7 +87,7 @@ def psql_commands():
 @pytest.fixture
 def released_files(tmp_path):
     """A folder with sql/plain as the freeze of the current release leaves it."""
-    shutil.copytree(servers.ROOT / "sql/plain", tmp_path / "sql/plain")
+    (tmp_path / "sql/plain").mkdir(parents=True)
     (tmp_path / f"sql/plain/upgrade_from_{PREVIOUS}.sql").write_bytes(plain_sql.upgrade())
     return tmp_path
 
@@ -107,15 +106,15 @@ def test_psql_upgrade(old_database, tmp_path):
 
 
 @needs_psql
-@pytest.mark.parametrize("release", ["0001", "0002", *oldest_and_previous_in_ci(OLDER[2:])])
+@pytest.mark.parametrize("release", [OLDER[0], PREVIOUS])
 def test_psql_upgrade_without_python(old_database, released_files, release):
     _, check, plain = psql_commands()
-    if release < "0003":
+    if release < PREVIOUS:
         with pytest.raises(AssertionError, match=f"schema pgq_sql is at {release}"):
             follow(plain, old_database, released_files)
     else:
         follow([*plain, check], old_database, released_files)
-    assert installed_release(old_database) == (release if release < "0003" else NEWEST)
+    assert installed_release(old_database) == (release if release < PREVIOUS else NEWEST)
 
 
 @needs_psql

@@ -99,7 +99,7 @@ def test_wrong_usage(arguments: tuple[str, ...], message: str, database: str) ->
 
 
 def test_no_arguments_print_the_help() -> None:
-    result = run(sys.executable, "-m", "pgq_sql.cli", fails=True)
+    result = run(sys.executable, "-m", "pgq_sql", fails=True)
     assert result.code == 2
     assert "migrate" in result.out + result.err
 
@@ -168,11 +168,11 @@ def test_sql_is_plain_sql() -> None:
 
 
 def test_a_closed_pipe_prints_no_error() -> None:
-    result = run("sh", "-c", f"'{sys.executable}' -m pgq_sql.cli sql | head -n 1")
+    result = run("sh", "-c", f"'{sys.executable}' -m pgq_sql sql | head -n 1")
     assert result.err == ""
 
 
 def test_without_the_extra(tmp_path: Path) -> None:
     (tmp_path / "typer.py").write_text("raise ModuleNotFoundError(name='typer')")
-    result = run(sys.executable, "-m", "pgq_sql.cli", "version", cwd=tmp_path, fails=True)
+    result = run(sys.executable, "-m", "pgq_sql", "version", cwd=tmp_path, fails=True)
     assert result.err == "pgq needs typer: pip install 'pgq_sql[standard]'\n"

@@ -42,7 +42,7 @@ def test_the_hint_names_the_place(client, conn):
 
 
 def test_every_declared_option_has_a_place(conn):
-    for (name,) in conn.execute("select name from pgq_sql._option_keys()"):
+    for (name,) in conn.execute("select name from pgq_sql._known_options()"):
         with pytest.raises(psycopg.Error, match="It is a key in the options of"):
             conn.execute("select pgq_sql.export_jobs(options => %s)", [f'{{"{name}": 1}}'])
 

@@ -68,7 +68,7 @@ def age_and_sweep(client, conn):
 
 
 def test_every_option_that_can_be_set_can_be_read(client, conn):
-    keys = conn.execute("select name from pgq_sql._option_keys() where 'jobs' = any (applies_to)")
+    keys = conn.execute("select name from pgq_sql._known_options() where 'jobs' = any (applies_to)")
     settable = {name for (name,) in keys} | set(FUNCTIONS["enqueue"].arguments)
     readable = {*FUNCTIONS["get_job"].columns, *client.get_job_options(enqueue(client))}
     assert settable - readable == {"options", *STORED_AS, *OF_THE_CALL}, (

@@ -15,7 +15,7 @@ from support.worker.workers import WAIT_TIMEOUT
 def on_a_terminal(dsn, *arguments):
     """Start `pgq` on a pseudo-terminal. Yield the process and the controlling descriptor."""
     controller, terminal = pty.openpty()
-    command = [sys.executable, "-m", "pgq_sql.cli", *arguments]
+    command = [sys.executable, "-m", "pgq_sql", *arguments]
     environment = {**os.environ, "PGQ_DSN": dsn, "TERM": "xterm", "COLUMNS": "100"}
     process = subprocess.Popen(
         command, stdin=terminal, stdout=terminal, stderr=terminal, env=environment

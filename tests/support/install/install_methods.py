@@ -71,10 +71,10 @@ def pgq(dsn, *arguments, text=None, cwd=None, fails=False, env=MappingProxyType(
     """Run `pgq`, by default outside the source tree."""
     cwd = cwd or Path(tempfile.gettempdir())
     if any(name.startswith(("PYTHON", "LC_", "TZ")) for name in env):  # read at start-up only
-        command = (sys.executable, "-m", "pgq_sql.cli", *arguments)
+        command = (sys.executable, "-m", "pgq_sql", *arguments)
         return run(*command, dsn=dsn, text=text, cwd=cwd, fails=fails, env=env)
     words = [str(argument) for argument in arguments]
-    result = run_module("pgq_sql.cli", words, text=text, cwd=cwd, env=_environment(dsn, env))
+    result = run_module("pgq_sql", words, text=text, cwd=cwd, env=_environment(dsn, env))
     return _checked(arguments, Done(*result), fails)
 
 

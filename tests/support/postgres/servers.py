@@ -257,7 +257,7 @@ def install(dsn):
     if program := psql():
         command = [program, "-X", "-q", "-v", "ON_ERROR_STOP=1", "-f", SINGLE_FILE, dsn]
     else:
-        command = [sys.executable, "-m", "pgq_sql.cli", "migrate", "--dsn", dsn]
+        command = [sys.executable, "-m", "pgq_sql", "migrate", "--dsn", dsn]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
         raise RuntimeError(f"installing the schema failed:\n{done.stdout}{done.stderr}")
