@@ -65,6 +65,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         raise
     except Ignore:
         outcomes[job.job_id] = _stored.reported(saved.values) or (None, "IGNORED")
+        saved.note_ignored()
         return _stored.IGNORED
     except Exception as error:
         outcomes[job.job_id] = error, "FAILURE"

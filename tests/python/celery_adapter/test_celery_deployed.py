@@ -14,6 +14,7 @@ from psycopg.conninfo import conninfo_to_dict
 from starlette.testclient import TestClient
 
 from pgq_sql import Client, NotAllowed
+from pgq_sql.celery.exceptions import Ignore
 from pgq_sql.testing import drain
 from pgq_sql.web import create_app
 from support.commands.forked import start_module
@@ -137,3 +138,22 @@ def test_dashboard_search(shop, database):
         assert [search(f"order_id:{value}") for value in values] == [["1"], ["2"], ["3"]]
         assert search(f"task:{shop.charge.name}") == ["1", "2", "3"]
         assert search(f"external_id:{handles[1].id}") == ["2"]
+
+
+@pytest.mark.parametrize("ending", ["exception", "reported state"])
+def test_lost_connections_at_the_end_of_a_task_do_not_change_its_outcome(shop, proxy, ending):
+    @shop.app.task(bind=True)
+    def fetch(self):
+        if ending == "exception":
+            raise KeyError("page")
+        self.update_state(state="FAILURE", meta=KeyError("page"))
+        raise Ignore
+
+    handle = fetch.delay()
+    trap = proxy.trap("save_retry_state", executed=False, times=3)
+    with Client(proxy.dsn) as client, shop.tasks.bind(client):
+        shop.tasks.worker().run(until_idle=True)
+    trap.wait()
+    assert handle.state == "FAILURE"
+    with pytest.raises(KeyError, match="page"):
+        handle.get()
