@@ -5214,7 +5214,7 @@ $$;
 
 comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
 
--- _known_options: returns one row for each key that the `options` of a job, batch or queue may have.
+-- _known_options: returns a row for each key that the `options` of a job, batch or queue may have.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -5251,7 +5251,7 @@ as $$
   ) v (name, type, applies_to, in_follow_up)
 $$;
 
-comment on function _known_options is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
 
 -- _own_objects: returns the signature of each function, and the name of each table, view, sequence
 -- and type, that this release or an earlier one installs.
@@ -8458,8 +8458,8 @@ comment on function _open_write_budget is 'Private: opens the budget for the job
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or dependency
---         during that claim, the result is 1,000 until _reserve_writes sets a limit.
+-- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or
+--         dependency during that claim, the result is 1,000 until _reserve_writes sets a limit.
 create or replace function _writes_left()
 returns bigint
 language sql
@@ -27440,7 +27440,7 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
-      -- A job stored or exported by release 0003 can have the run time of a wait, which is no delay.
+      -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (

@@ -9,7 +9,7 @@ from ..errors import ROUTER_REJECTION
 IS_ROUTER = "select pg_catalog.to_regproc(%(marker)s::text) is not null"
 
 # The server evaluates the condition once, before the call. On a router the cast fails, and its
-# message contains ROUTER_REJECTION. This needs no round trip and works on every release.
+# message contains ROUTER_REJECTION. This needs no round trip.
 GUARD = (
     f" where ('{ROUTER_REJECTION}' || pg_catalog.to_regproc(%(marker)s::text)::text)::boolean"
     " is null"

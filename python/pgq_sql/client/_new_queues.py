@@ -27,7 +27,7 @@ SERVE_HINT = (
     " worker's other queues."
 )
 
-# Workers may call this function on every release, whereas they may not read the view of queues.
+# Workers may call this function, whereas they may not read the view of queues.
 _FIND_EACH = "select {schema}.next_run_at(q) is null from pg_catalog.unnest(%(queues)s::text[]) q"
 
 

@@ -41,7 +41,10 @@ def install(dsn: str, shard_dsn: str, *, schema: str = SCHEMA) -> None:
 
 
 def upgrade(dsn: str, *, schema: str = SCHEMA) -> str:
-    """Regenerate the router for the oldest release among its shards, and return that release."""
+    """Regenerate the router for its shards' release, and return that release.
+
+    Raises VersionMismatch if a shard has not been migrated for this package.
+    """
     with _router(dsn, schema, any_release=True) as conn:
         conn.execute("select _require_owner()")
         oldest = conn.execute(

@@ -107,7 +107,7 @@ class Codec:
         try:
             valid = field.validate(value)
         except InvalidArgument as error:
-            if Iterable in field.replaced:  # released programs rely on such a job being acked
+            if Iterable in field.replaced:  # the task has finished, so it must not run again
                 return Unstorable(str(error))
             raise
         try:

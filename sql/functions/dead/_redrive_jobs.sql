@@ -82,7 +82,7 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
-      -- A job stored or exported by release 0003 can have the run time of a wait, which is no delay.
+      -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (

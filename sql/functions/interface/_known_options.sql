@@ -1,4 +1,4 @@
--- _known_options: returns one row for each key that the `options` of a job, batch or queue may have.
+-- _known_options: returns a row for each key that the `options` of a job, batch or queue may have.
 --
 -- Locks:  none.
 -- Raises: nothing.

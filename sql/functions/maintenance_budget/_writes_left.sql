@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or dependency
---         during that claim, the result is 1,000 until _reserve_writes sets a limit.
+-- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or
+--         dependency during that claim, the result is 1,000 until _reserve_writes sets a limit.
 create or replace function _writes_left()
 returns bigint
 language sql
