@@ -85,7 +85,7 @@ class TestErrors:
                 assert caught.value.hint == MIGRATE
 
     @pytest.mark.parametrize(
-        ("release", "hint"), [("0000", "Upgrade the schema"), ("9999", "Upgrade the package")]
+        ("release", "hint"), [("0000", "Stop the producers"), ("9999", "Upgrade the package")]
     )
     def test_other_release(self, client, conn, release, hint):
         body = f"'begin return ''{release}''; end'"

@@ -13,6 +13,7 @@ from pgq_sql._schema._install import migrate
 from pgq_sql._schema._versions import PACKAGE, SCHEMA_RELEASE
 from pgq_sql.testing import drain
 from pgq_sql.web import create_app
+from pgq_sql.worker._runtime._outage import Outage
 from support.commands.cli import pgq, pgq_json
 from support.install.install_methods import NEWEST
 from support.install.upgrade import OLDER, PREVIOUS
@@ -56,6 +57,8 @@ def test_check_and_runs_that_must_end_raise_an_error(old, release):
         with pytest.raises(VersionMismatch, match=message(release)) as caught:
             call()
         assert "pgq migrate" in caught.value.hint
+        assert f'to="{NEWEST}"' in caught.value.hint
+        assert caught.value.hint.startswith("Stop the producers") == (release != PREVIOUS)
 
 
 @oldest_and_previous
@@ -94,6 +97,20 @@ def test_a_worker_waits_for_the_migration(old, old_database, release, caplog, mo
     (warning,) = messages(caplog.records, logging.WARNING)
     assert warning.startswith("waiting for a migration: ")
     assert "the schema has been migrated" in caplog.text
+
+
+@pytest.mark.parametrize("release", [PREVIOUS])
+def test_the_wait_is_logged_again_after_an_outage(old, caplog):
+    outage = Outage(logging.getLogger("pgq_sql.worker"))
+    with pytest.raises(VersionMismatch) as caught:
+        old.check()
+    for error in (caught.value, psycopg.OperationalError("down"), caught.value, caught.value):
+        outage.failed("worker", error)
+    assert [message.partition(":")[0] for message in caplog.messages] == [
+        "waiting for a migration",
+        "database unavailable, retrying",
+        "waiting for a migration",
+    ]
 
 
 @pytest.mark.parametrize("release", [PREVIOUS])

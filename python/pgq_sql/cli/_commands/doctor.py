@@ -18,12 +18,15 @@ from ...models import Finding
 from ...worker._internal import PROBE_CHANNEL, TIMINGS
 from .._command import Invocation, Result, command
 from .._connection import warn_of_missing_shards
+from .._host import current_host
 from .._output.messages import is_unreachable, print_note
 from .._output.tables import Table
 
 MAX_CLOCK_SKEW = 2.0
 """The largest clock difference that is not reported, in seconds."""
 CLOCK_SAMPLES = 3
+_WITHOUT_PYTHON = "The files in sql/plain install and upgrade the schema without Python."
+
 NOTE_AFTER = 5.0
 """The number of seconds after which the command says what it is waiting for."""
 PROBE_TIMEOUT = TIMINGS.probe_timeout
@@ -66,7 +69,8 @@ def doctor(ctx: Invocation) -> Result:
     except VersionMismatch as error:
         hint = error.hint or ""
         if error._names_pgq_migrate:
-            hint += " The files in sql/plain install and upgrade the schema without Python."
+            host = current_host.get()
+            hint = host.migrate_hint if host else f"{hint} {_WITHOUT_PYTHON}"
         findings = [Finding("error", "does not fit", "schema", str(error), hint)]
     names = ("severity", "finding", "subject", "detail", "hint")
     table = Table(names, map(attrgetter(*names), findings), wrap=True)

@@ -104,6 +104,8 @@ class Outage:
             recent = {old: at for old, at in self._logged_at.items() if now - at < CAUSE_WINDOW}
             if not self._failures:
                 self._since, recent = now, {}
+            if texts is _UNMIGRATED and self._texts is not _UNMIGRATED:
+                recent = {}  # otherwise the last line would say that the database is unavailable
             if cause in recent or len(recent) >= MAX_CAUSES:
                 self._log.debug("%s: %s", component, cause)
             else:
