@@ -253,7 +253,7 @@ set local pgq_install.added_functions = '{
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
-"_begin_sweep(text,integer)",
+"_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_sweep(text,integer)",
 "_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
 "_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
 "_bucket_is_free(bigint,timestamp with time zone)",
@@ -291,6 +291,7 @@ set local pgq_install.added_functions = '{
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
 "_checked_request(job_request)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
 "_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
 "_claim_budget_rows()",
@@ -299,6 +300,8 @@ set local pgq_install.added_functions = '{
 "_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
 "_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
+"_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)",
+"_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
 "_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
@@ -307,6 +310,7 @@ set local pgq_install.added_functions = '{
 "_commit_check_interval()", "_complete_request(queue,job_request)",
 "_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
 "_copy_errors(bigint,bigint)", "_cost_of_ending()",
+"_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)",
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
@@ -332,11 +336,12 @@ set local pgq_install.added_functions = '{
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
-"_evaluate_deps(bigint[])", "_evaluate_group_heads(queue,text[])",
-"_evaluate_lane_heads(bigint,integer)", "_excess_privileges()",
-"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
-"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
-"_expire_oldest_jobs(integer)",
+"_evaluate_dependencies(bigint[],bigint)", "_evaluate_deps(bigint[])",
+"_evaluate_group_heads(queue,text[])", "_evaluate_lane_heads(bigint,integer)",
+"_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
+"_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
+"_expected_indexes()", "_expire_in_batches(integer,integer)",
+"_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
 "_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
@@ -371,6 +376,7 @@ set local pgq_install.added_functions = '{
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
+"_group_may_start(queue,text,timestamp with time zone,bigint)",
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
@@ -449,8 +455,9 @@ set local pgq_install.added_functions = '{
 "_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
 "_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
 "_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
-"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
-"_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
+"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)",
+"_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)",
+"_locks_left()", "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
@@ -458,14 +465,16 @@ set local pgq_install.added_functions = '{
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
 "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
-"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
-"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
-"_mean_failed_seconds(task_minute)", "_misfire_window(text,interval)",
-"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
-"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
+"_max_maintenance_pause()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
+"_max_tested_buckets()", "_may_be_suspect(text)",
+"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
+"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
+"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
-"_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
+"_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
+"_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
 "_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
@@ -482,7 +491,8 @@ set local pgq_install.added_functions = '{
 "_open_write_budget()", "_option_keys()", "_order_candidates(bigint[],tid[],boolean)",
 "_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
-"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_dependents(bigint[])",
+"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
+"_park_blocked_groups(queue,integer,bigint)", "_park_dependents(bigint[])",
 "_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
@@ -525,7 +535,7 @@ set local pgq_install.added_functions = '{
 "_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
 "_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
 "_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
-"_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
+"_recovery_cursor_id(bigint)", "_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
@@ -551,13 +561,17 @@ set local pgq_install.added_functions = '{
 "_retry_unparks(bigint,integer)", "_revoke_reads(regrole,text,text[])", "_role_capabilities()",
 "_rollout_period()",
 "_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
+"_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)",
+"_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
 "_run_maintenance_steps(bigint,boolean,boolean)",
 "_run_time(timestamp with time zone,interval,timestamp with time zone)",
 "_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_sample_dead_by_error(text,bigint[],bigint[])", "_sample_pages(regclass)", "_sample_queues()",
 "_sample_retrying_by_error(bigint[])", "_sampling_lock_key(bigint)",
-"_scale_sample(bigint,bigint,bigint)", "_scan_dead_letters(bigint,integer)",
-"_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scale_sample(bigint,bigint,bigint)",
+"_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)",
+"_scan_dead_letters(bigint,integer)", "_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scan_in_turn(queue,integer,boolean,boolean,bigint)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
 "_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
 "_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
@@ -587,13 +601,13 @@ set local pgq_install.added_functions = '{
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)",
-"_starts_with_expired_job(bigint,timestamp with time zone)", "_state_names()",
-"_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
-"_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
-"_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
-"_stored_job(bigint,timestamp with time zone)", "_subscribers(text)",
-"_substate(bigint,timestamp with time zone)", "_substate_names()", "_subtree_ids(bigint[])",
-"_successor(bigint)",
+"_starts_with_blocked_groups(queue)", "_starts_with_expired_job(bigint,timestamp with time zone)",
+"_state_names()", "_step_failure_value(step_failure)", "_step_findings(bigint[])",
+"_steps_digest(bigint)", "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)",
+"_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
+"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
+"_subtree_ids(bigint[])", "_successor(bigint)",
 "_sum_of_delays(text,double precision,double precision,double precision,double precision)",
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
@@ -638,8 +652,9 @@ set local pgq_install.added_functions = '{
 "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
 "_without_causes(text)", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
-"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_writes_left()",
-"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_write_limit_for(integer,bigint)",
+"_writes_left()", "_writes_until(bigint)", "_written_by_this_xact(xid)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
@@ -801,7 +816,7 @@ set local pgq_install.added_relations = '{
 {follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
-{group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,922daad4e8dbdc9165d5eae226e97291},
+{group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
 {import_id,4c575e94f922c8f3db8a2f786ac008ed}, {import_line,1174dc0ffde7ff3fad0bfee80b40d01a},
 {job,0abade3b950e5f1a84b9daa2e5c5cd95}, {job_count,1a84947dc90810cf6f51aae200613cc0},
 {job_error,870ceb8e74e2eea71853a2c19c13cd1d}, {job_errors,c18f6a4319fa316b6801b6719d1da9df},
@@ -836,7 +851,7 @@ set local pgq_install.added_relations = '{
 {subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
 {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
 {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
-{throttle,eb9cf0ff9894641fd6f103b394355502}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{throttle,76edca3d6ecc2aa3f02f1dc88fae6b27}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
 {timeline,763e8f444e50332f3b56dc226bc3872c}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
 {workers,a35d8565dafc7b5143475f087f92be6e}}';
 
@@ -1038,8 +1053,9 @@ comment on column lane.linked is
 -- The table is append-only, because a row updated twenty times a second would itself become a long
 -- chain of dead versions. A watermark is a lower bound, so an old one is slower but still correct.
 --
--- A row with a negative lane_id is the cursor of _sweep_keys for the queue -lane_id. Its head is
--- the dedup.sweep_at from which the next sweep continues.
+-- A row with a negative lane_id is a cursor. That of _key_cursor_id has as its head the
+-- dedup.sweep_at from which _sweep_keys continues. That of _recovery_cursor_id has as its tail the
+-- position from which _sweep_lane continues, and exists only while a backlog exceeds one search.
 create table mark (
   lane_id bigint not null,
   seq bigint generated always as identity,
@@ -1059,7 +1075,7 @@ create table mark (
 comment on table mark is
   'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
 comment on column mark.lane_id is
-  'Id of the lane, or the negated queue id for a dedup sweep cursor.';
+  'Id of the lane, or a negative id for the cursor of a sweep.';
 comment on column mark.seq is 'The highest value of a lane marks its current row.';
 comment on column mark.head is
   'No claimable job has an earlier run_at, except late commits, which sweeps recover.';
@@ -1267,7 +1283,7 @@ create table throttle (
 );
 
 comment on table throttle is
-  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+  'Usage of queue limits. A claim appends a row and deletes the previous one.';
 comment on column throttle.queue_id is 'Id of the queue.';
 comment on column throttle.seq is 'The highest value of a queue marks its current row.';
 comment on column throttle.job_ids is 'Jobs that were leased when the row was written.';
@@ -2542,7 +2558,7 @@ comment on column group_sweep.group_key is 'The first group that the next sweep 
 -- group_setting: the pauses and the own limits of groups. Most groups have no row.
 --
 -- Claims only read these rows. A row remains for an hour after its pause, because claims unpark the
--- backlog of a group faster while its queue has a row here (_enforce_group_limits).
+-- backlog of a group faster while its queue has a row here (_count_and_hold_groups).
 create table group_setting (
   queue_id bigint not null,
   group_key text collate "C" not null,
@@ -2588,7 +2604,7 @@ create table group_throttle (
 create index group_throttle_sweep on group_throttle (counted_until)
 where isfinite(counted_until);
 
-comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
+comment on table group_throttle is 'Usage of group rates. Written by claims.';
 comment on column group_throttle.queue_id is 'Id of the queue.';
 comment on column group_throttle.group_key is 'Key of the group.';
 comment on column group_throttle.counted_until is
@@ -5275,14 +5291,23 @@ begin
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
+    '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
+    '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
+    '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_death_findings()',
     '_early_objects()',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_evaluate_dependencies(bigint[],bigint)',
+    '_evaluate_next_in_groups(queue,text[],bigint)',
+    '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_history_indexes()',
     '_history_partitions()',
     '_index_history(regclass)',
@@ -5295,14 +5320,20 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
+    '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_new_write_limit()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_park_backlogs(bigint[],integer)',
+    '_park_blocked_groups(queue,integer,bigint)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -5310,18 +5341,24 @@ begin
     '_ready_jobs_go_first(bigint)',
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_discarded_jobs(bigint[])',
+    '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
+    '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
     '_sample_pages(regclass)',
     '_sample_retrying_by_error(bigint[])',
     '_sampling_lock_key(bigint)',
     '_scale_sample(bigint,bigint,bigint)',
+    '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
+    '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
@@ -5329,7 +5366,9 @@ begin
     '_try_advice_lock(bigint)',
     '_with_postponed_side_rows(bigint[])',
     '_without_key(jsonb,text)',
+    '_write_limit_for(integer,bigint)',
     '_writes_left()',
+    '_writes_until(bigint)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
@@ -6611,7 +6650,8 @@ comment on function _max_crashes_error is 'Private: returns the error of a job w
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
+-- Notes:  The arguments are columns of job. _evaluate_dependencies sets children once the job may
+--         run.
 create or replace function _needs_evaluation(linked boolean, children bigint)
 returns boolean
 language sql
@@ -6847,6 +6887,19 @@ end
 $$;
 
 comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
+
+-- _recovery_cursor_id: returns the mark.lane_id of the row that stores where the search of
+-- _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _recovery_cursor_id(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id - 9223372036854775807;
+
+comment on function _recovery_cursor_id is 'Private: returns the mark.lane_id of the row that stores where the search of _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.';
 
 -- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
 -- redrive, restore or import. The caller inserts the job.
@@ -8196,7 +8249,7 @@ begin
     return (_budget_left('leases')).n = 0;
   end if;
   return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    select from unnest('{lanes,leases,late,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;
@@ -8227,8 +8280,8 @@ return 1000;
 
 comment on function _claim_budget_rows is 'Private: the rows that each maintenance task may handle in a claim.';
 
--- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write budget,
--- and to that of its maintenance while it catches up.
+-- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write limit,
+-- and to the budget of its maintenance during a backlog.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8240,7 +8293,7 @@ language sql
 immutable
 return 4;
 
-comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write budget, and to that of its maintenance while it catches up.';
+comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
 
 -- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
 --
@@ -8288,7 +8341,10 @@ declare
   allowed constant record := _budget_left(task);
   -- Only the budget of a claim has `statement`.
   is_claim constant boolean := budget ? 'statement';
-  cost constant integer := case when budget ? 'catching_up' then _cost_of_ending() else 1 end;
+  -- A claim ends a small backlog whole, which a consumer that soon stops would otherwise leave. A
+  -- large one takes many claims in any case, so each ends fewer jobs to stay short.
+  cost constant integer :=
+    case when is_claim and cardinality(ids) >= allowed.n then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;
@@ -8367,18 +8423,6 @@ $$;
 
 comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim.';
 
--- _set_write_limit: sets the value of _job_writes at which the write budget is spent.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _set_write_limit(writes bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('write_limit'), writes::text, true);
-
-comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
-
 -- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
 -- one of them had used.
 --
@@ -8438,50 +8482,48 @@ return pg_stat_get_xact_tuples_updated('job'::regclass)
 
 comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes.';
 
--- _open_write_budget: opens the budget for the jobs that the claims of one call park, unpark,
--- evaluate or cancel in order to reach ready jobs.
+-- _new_write_limit: returns the value of _job_writes at which a call that begins to claim now must
+-- stop parking, unparking, evaluating or cancelling the jobs in its way.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  All these steps share it, in all rounds and queues, so their limits do not multiply. A
---         step that spends it has called _record_progress, and so the consumer claims again.
+-- Notes:  A claim passes this value to each of those steps as `write_limit`, in all rounds and
+--         queues, so their limits do not multiply. A step that reaches it has called
+--         _record_progress, and so the consumer claims again.
 --         The size keeps a call under about 0.1 s, because a worker's other queues wait meanwhile.
-create or replace function _open_write_budget()
-returns text
-language sql
-volatile
-return _set_write_limit(_job_writes() + 2000);
-
-comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
-
--- _writes_left: returns how many more jobs the current call may write; see _open_write_budget.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A claim opens no budget for a plain queue. If the queue gets its first group or
---         dependency during that claim, the result is 1,000 until _reserve_writes sets a limit.
-create or replace function _writes_left()
+create or replace function _new_write_limit()
 returns bigint
 language sql
 volatile
-return greatest(0, coalesce(
-  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
+return _job_writes() + 2000;
 
-comment on function _writes_left is 'Private: returns how many more jobs the current call may write; see _open_write_budget.';
+comment on function _new_write_limit is 'Private: returns the value of _job_writes at which a call that begins to claim now must stop parking, unparking, evaluating or cancelling the jobs in its way.';
 
--- _reserve_writes: extends the write budget, if necessary, so that a claim can evaluate and lease n
--- jobs, and pass a few others.
+-- _write_limit_for: returns write_limit, raised if necessary so that a claim can evaluate and lease
+-- n jobs, and pass a few others.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Maintenance, or the backlog of another queue of the call, may have spent the budget.
-create or replace function _reserve_writes(n integer)
-returns text
+-- Notes:  An earlier step, or the backlog of another queue of the call, may have reached the limit.
+create or replace function _write_limit_for(n integer, write_limit bigint)
+returns bigint
 language sql
 volatile
-return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
+return greatest(write_limit, _job_writes() + 2::bigint * n + 100);
 
-comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
+comment on function _write_limit_for is 'Private: returns write_limit, raised if necessary so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+-- _writes_until: returns how many more jobs the transaction may write until it reaches write_limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _writes_until(write_limit bigint)
+returns bigint
+language sql
+volatile
+return greatest(0, write_limit - _job_writes());
+
+comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
 
 -- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
 -- values that the options override.
@@ -10829,7 +10871,7 @@ comment on function _restore_queue_lanes is 'Private: adds each missing lane of 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner settings are those of _claim_jobs.
+-- Notes:  The planner settings are those of _run_claim.
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -12902,9 +12944,9 @@ $$;
 
 comment on function _move_group_cursor is 'Private: records the last group that round robin visited in a lane.';
 
--- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
--- It handles up to n jobs per group, within the write budget, and returns whether it parked or
--- unparked any job.
+-- _park_blocked_groups: parks the due jobs of groups without a free slot, so that claims skip them.
+-- It handles up to n jobs per group, within write_limit, and returns whether it parked or unparked
+-- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
 --         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
@@ -12925,7 +12967,7 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
-create or replace function _park_group_backlog(target queue, n integer)
+create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
 returns boolean
 language plpgsql
 volatile
@@ -12961,9 +13003,9 @@ begin
   if keys is null then
     return false;
   end if;
-  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
+  -- The groups share the writes, so that the front of the lane is cleared first. A smaller share
   -- would spend most of the time on the steps that precede the parking.
-  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
+  n := least(n, greatest(_writes_until(write_limit) / cardinality(keys), min_per_group))::integer;
   -- test point: park backlog lock
   changing := not _try_share_limits(target.id);
   select * into target from queue q where q.id = target.id and q.current;
@@ -12976,7 +13018,7 @@ begin
     cross join lateral _group_limits(target, g.key, clock) l
   loop
     -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
-    exit when changed and _writes_left() = 0;
+    exit when changed and _writes_until(write_limit) = 0;
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
     if held then
@@ -13054,14 +13096,14 @@ begin
 end
 $$;
 
-comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
+comment on function _park_blocked_groups is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within write_limit, and returns whether it parked or unparked any job.';
 
 -- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
 --
 -- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
 -- Raises: nothing.
 -- Notes:  Parks the first n queued jobs, the first n unparked ones, and the slot holders in excess.
---         The caller must ensure that something will unpark them (_park_group_backlog).
+--         The caller must ensure that something will unpark them (_park_blocked_groups).
 create or replace function _park_group_jobs(
   target queue,
   key text,
@@ -13267,6 +13309,65 @@ return array(
   select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
 
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
+
+-- _starts_with_blocked_groups: returns whether a queue has 1,000 due jobs, and most of the first
+-- 1,000 belong to groups without a free slot.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result is an estimate from the 100 groups with the most jobs among them. A shorter
+--         backlog is passed by one claim.
+create or replace function _starts_with_blocked_groups(target queue)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined_jobs constant integer := 1000;
+  examined_groups constant integer := 100;
+  clock constant timestamptz := _now();
+begin
+  return (
+    select 2 * sum(g.jobs) filter (
+      where case when g.key is not null then _free_slots(target, g.key) <= 0 end) > sum(g.jobs)
+    from (
+      select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
+      from (
+        select due.group_key collate "C" as key
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select j.group_key
+          from job j
+          where j.lane_id = lane.id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and j.run_at <= clock
+            and j.lease_until is null
+          order by j.run_at, j.id
+          limit examined_jobs
+        ) due
+        limit examined_jobs
+      ) first_jobs
+      group by first_jobs.key
+      order by count(*) desc
+      limit examined_groups
+    ) g
+    where g.all_jobs = examined_jobs
+  ) is true;
+end
+$$;
+
+comment on function _starts_with_blocked_groups is 'Private: returns whether a queue has 1,000 due jobs, and most of the first 1,000 belong to groups without a free slot.';
 
 -- _suspend_job: suspends a job. Returns false if it is running, suspended or gone.
 --
@@ -15494,8 +15595,8 @@ begin
       -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
       -- wake it.
       and not (in_wait and l.child)
-      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
-      -- new child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_dependencies if it is unevaluated and not due.
+      -- Otherwise each new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.
@@ -16265,7 +16366,7 @@ $$;
 
 comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
 
--- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
+-- _count_and_hold_groups: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
@@ -16280,11 +16381,12 @@ comment on function _warn_of_repeated_work is 'Private: warns if a superseded jo
 --         A group whose only slot was just taken needs neither step 2 nor step 3.
 --         `limits_moved_jobs` means that step 2 or 3 changed a job, so another round may find more.
 --         `backlog_hides_groups` means that a held group has more due jobs than this call parked.
-create or replace function _enforce_group_limits(
+create or replace function _count_and_hold_groups(
   target queue,
   states group_state[],
   started text[],
   clock timestamptz,
+  write_limit bigint,
   out limits_moved_jobs boolean,
   out backlog_hides_groups boolean
 )
@@ -16342,7 +16444,7 @@ begin
       then _free_slots(target, g.key) > 0 end;
   end if;
   foreach key in array coalesce(held, '{}') loop
-    if _writes_left() > 0 then
+    if _writes_until(write_limit) > 0 then
       share := greatest(1000 / cardinality(held), 20);
     else
       -- A group that started no job is still in its lane, where the next claim finds it. The others
@@ -16364,7 +16466,7 @@ begin
 end
 $$;
 
-comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 -- _group_limits_swept_until: returns where this session's last complete _sweep_group_limits ended,
 -- or null if there was none.
@@ -17593,6 +17695,10 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between _recovery_cursor_id(first_lane) and _recovery_cursor_id(last_lane)
+    limit n for update skip locked));
   delete from passed_producer d where d.ctid = any (array(
     select x.ctid from passed_producer x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -18140,8 +18246,9 @@ $$;
 
 comment on function _release_keys_and_slots is 'Private: releases the dedup keys and group slots of deleted jobs, and notifies the idle consumers of queues with max_running.';
 
--- _retry_unparks: retries up to n unparks recorded in passed_over. It returns the number of
--- dependency records processed plus the number of group jobs unparked.
+-- _retry_unparks: retries up to n unparks of dependents and n of groups, as recorded in
+-- passed_over. It returns the number of dependency records processed plus the number of group jobs
+-- unparked.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
 --         _recheck_groups.
@@ -18167,7 +18274,7 @@ begin
       select x.ctid
       from passed_over x
       where x.queue_id = _retry_unparks.queue_id and x.job_id is null
-      limit n - dependency_records
+      limit n
       for update skip locked))
     returning p.group_key
   )
@@ -18179,7 +18286,7 @@ begin
 end
 $$;
 
-comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
@@ -26443,7 +26550,7 @@ begin
 
   if not _has_unmet_deps(job_id, held.on_dead) then
     -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
+    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
     update job j
     set children = total, turn = case when j.group_key is not null then j.turn end
@@ -38824,7 +38931,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are results of _select_queues_to_sweep and _sweep_queues.
+-- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
 create or replace function _advance_sweep_cursor(
   visited bigint[],
   ends_pass boolean,
@@ -38881,7 +38988,7 @@ $$;
 
 comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
--- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false. Maintenance stays due.
+-- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false, and maintenance due.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -38891,7 +38998,7 @@ language sql
 volatile
 return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
 
-comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
 
 -- _sweep_locks_tried: returns how many sweep locks this transaction has tried to keep.
 --
@@ -39274,7 +39381,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
 begin
   -- Only this session knows that it has left work, and a new session may claim only once.
-  if _next_maintenance_at(queue_id) = 0 then
+  if _next_maintenance_at(queue_id) <= 0 then
     return false;
   end if;
 
@@ -39320,22 +39427,27 @@ return 100;
 
 comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
 
--- _lock_jobs_to_recover: locks up to n jobs of a lane that no claim can reach, and the expired
--- leases past its head. It returns their ids by kind, with null for a kind that has none.
+-- _lock_recoverable_jobs: locks the jobs of a lane that no claim can reach, and the expired leases
+-- past its head. It returns their ids by kind, with null for a kind that has none.
 --
 -- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, and otherwise
 --         `retryable`. A `late` job has no lease, and was committed after the head had passed it.
-create or replace function _lock_jobs_to_recover(
+--         Between the bounds, it locks up to n expired leases and n_late late jobs. If the search
+--         stops before the head, `stopped_at` and `stopped_id` are the last position that it read.
+create or replace function _lock_recoverable_jobs(
   lane_id bigint,
   bounds mark,
   n integer,
+  n_late integer,
   n_past_head integer,
   clock timestamptz,
   out retryable bigint[],
   out exhausted bigint[],
-  out late bigint[]
+  out late bigint[],
+  out stopped_at timestamptz,
+  out stopped_id bigint
 )
 language plpgsql
 volatile
@@ -39345,39 +39457,46 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  max_read constant bigint := n::bigint + _max_expired_run();
 begin
-  with candidates as (
+  with candidates as materialized (
     -- Almost all running jobs lie between tail and head, so lease_until needs no index.
-    select j.id, j.run_at, j.expires_at
+    select j.id, j.run_at, j.expires_at, j.lease_until
     from job j
-    where j.lane_id = _lock_jobs_to_recover.lane_id
+    where j.lane_id = _lock_recoverable_jobs.lane_id
       and j.lane_id > 0
       and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
       and (j.run_at, j.id) < (bounds.head, bounds.head_id)
       and (j.lease_until is null or j.lease_until <= clock)
     order by j.run_at, j.id
-    -- A job behind a longer run of expired jobs waits until that run shrinks.
-    limit n::bigint + _max_expired_run()
+    limit max_read
   ), below_head as (
-    select locked.*
-    from candidates seen
+    -- Each kind has its own limit, so that it does not wait for a backlog of the other.
+    select of_kind.*
+    from (values (true, n), (false, n_late)) kind (is_leased, max_jobs)
     cross join lateral (
-      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-      from job j
-      where j.id = seen.id
-        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
-        and j.run_at = seen.run_at
-        and (j.lease_until is null or j.lease_until <= clock)
-      for update of j skip locked
-    ) locked
-    -- Jobs past expires_at are left to _dead_letter_expired.
-    where seen.expires_at is null or seen.expires_at > clock
-    limit n
+      select locked.*
+      from candidates seen
+      cross join lateral (
+        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.id = seen.id
+          -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+          and j.run_at = seen.run_at
+          and (j.lease_until is null or j.lease_until <= clock)
+        for update of j skip locked
+      ) locked
+      where (seen.lease_until is not null) = kind.is_leased
+        -- Jobs past expires_at are left to _dead_letter_expired.
+        and (seen.expires_at is null or seen.expires_at > clock)
+      limit kind.max_jobs
+    ) of_kind
   ), past_head as (
     select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
     from job j
     where j.id = any (_expired_leases_past_head(
-        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+        _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
       -- Under the lock, this excludes a lease that was concurrently renewed.
       and j.lease_until <= clock
     for update of j skip locked
@@ -39390,17 +39509,21 @@ begin
       or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
       as last_attempt
     from (select * from below_head union all select * from past_head) l
+  ), last_read as (
+    select seen.run_at, seen.id from candidates seen offset max_read - 1
   )
   select
     array_agg(c.id) filter (where c.claimed and not c.last_attempt),
     array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
-    array_agg(c.id) filter (where not c.claimed)
-  into retryable, exhausted, late
+    array_agg(c.id) filter (where not c.claimed),
+    (select r.run_at from last_read r),
+    (select r.id from last_read r)
+  into retryable, exhausted, late, stopped_at, stopped_id
   from classified c;
 end
 $$;
 
-comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+comment on function _lock_recoverable_jobs is 'Private: locks the jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
 -- _maintain_for_claim: runs the bounded maintenance of one queue, and returns whether the claim
 -- may proceed.
@@ -39423,7 +39546,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
   -- A session's first call in each second sweeps.
   sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
-  next_at double precision := clock + _maintenance_interval();
+  ended_at double precision;
   lanes_idle boolean;
   outcome text := 'finished';
 begin
@@ -39444,19 +39567,24 @@ begin
     outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
   end if;
 
-  if outcome = 'sweep locked' then
-    -- Maintenance stays due, because the session that sweeps may roll back.
-    return true;
-  elsif outcome <> 'finished' then
-    perform _record_unfinished_maintenance(queue_id);
-    -- A claim that starts within a run of expired jobs would read the rest of the run.
-    return outcome <> 'head behind';
-  end if;
-  -- A single consumer needs time to work between long sweeps.
-  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
-    next_at := date_part('epoch', _now()) + _maintenance_interval();
-  end if;
-  perform _set_next_maintenance(queue_id, next_at);
+  ended_at := date_part('epoch', _now());
+  case outcome
+    when 'sweep locked' then
+      -- Maintenance stays due, because the session that sweeps may roll back.
+      null;
+    when 'head behind' then
+      -- A claim that starts within a run of expired jobs would read the rest of the run.
+      perform _set_next_maintenance(queue_id, -clock);
+      return false;
+    when 'unfinished' then
+      -- A consumer with ready jobs thus spends a fifth of its time on maintenance.
+      perform _set_next_maintenance(
+        queue_id, -(ended_at + least(4 * (ended_at - clock), _max_maintenance_pause())));
+    when 'finished' then
+      -- A single consumer needs time to work between long sweeps.
+      perform _set_next_maintenance(queue_id, _maintenance_interval()
+        + case when ended_at > clock + _maintenance_interval() / 2 then ended_at else clock end);
+  end case;
   return true;
 end
 $$;
@@ -39490,8 +39618,21 @@ return 0.05;
 
 comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
 
--- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
--- returns 0 before the first time and while work is left.
+-- _max_maintenance_pause: the seconds for which claims may put off maintenance that has left work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Expired leases and schedules wait for the pause too.
+create or replace function _max_maintenance_pause()
+returns double precision
+language sql
+immutable
+return 1::double precision;
+
+comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
+
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
+-- time is negated while work is left, and is 0 before the first maintenance.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -39504,19 +39645,37 @@ return coalesce(nullif(
   current_setting(_setting_name('tended') || '_' || queue_id::text, true),
   ''), '0')::double precision;
 
-comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
 
--- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
+-- _move_recovery_cursor: records the position from which the next sweep of a lane searches for jobs
+-- to recover. With a null position, that sweep starts at the tail.
 --
--- Locks:  none.
+-- Locks:  the cursor's previous row (SKIP LOCKED).
 -- Raises: nothing.
-create or replace function _maintenance_is_unfinished(queue_id bigint)
-returns boolean
-language sql
-stable
-return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cursor_id constant bigint := _recovery_cursor_id(lane_id);
+  clock constant timestamptz := _now();
+begin
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid from mark m where m.lane_id = cursor_id for update skip locked));
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  select cursor_id, run_at, job_id, run_at, job_id, clock, clock, false
+  where job_id is not null;
+end
+$$;
 
-comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
+comment on function _move_recovery_cursor is 'Private: records the position from which the next sweep of a lane searches for jobs to recover. With a null position, that sweep starts at the tail.';
 
 -- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
 -- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
@@ -39616,29 +39775,16 @@ $$;
 
 comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
 
--- _pause_sweeps: sets _sweep_pause_end after a sweep that took this long and has left work.
+-- _park_backlogs: parks the backlogs of blocked groups that hide other jobs in these queues, for
+-- sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.
 --
--- Locks:  none.
+-- Locks:  as _park_blocked_groups, up to max_batches times, and _advance_heads.
 -- Raises: nothing.
--- Notes:  A consumer with ready jobs thus spends a fifth of its time on maintenance. The pause is
---         at most a second, because expired leases and schedules wait for it too.
-create or replace function _pause_sweeps(queue_id bigint, took interval)
-returns text
-language sql
-volatile
-return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
-  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
-
-comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
-
--- _ready_jobs_go_first: returns whether a claim should leave the unfinished sweep of a queue for
--- later, because the pause of _pause_sweeps lasts and the queue has a ready job.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Without a ready job, the sweep continues at once, because it may make jobs ready.
-create or replace function _ready_jobs_go_first(queue_id bigint)
-returns boolean
+-- Notes:  Claims park too, but a consumer that is busy, or stops at an empty claim, may make too
+--         few of them to keep up. One queue may use all the rows of the call, because no job behind
+--         a backlog runs until all of it is parked.
+create or replace function _park_backlogs(queue_ids bigint[], n integer)
+returns bigint
 language plpgsql
 volatile
 set search_path from current
@@ -39648,38 +39794,39 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  max_examined constant integer := 1000;
-  clock constant timestamptz := _now();
+  max_batches constant integer := 30;
+  max_per_group constant integer := 10 * least(n, 1000);
+  write_limit constant bigint := _job_writes() + n + greatest(_renewable_rows(n), 0);
+  batches integer := 0;
+  target queue;
 begin
-  -- An end that is more than a second ahead means that the clock was set back.
-  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
-    return false;
-  end if;
-  -- No claim takes the jobs of a paused queue.
-  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
-    return false;
-  end if;
-  return exists (
-    select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
-      limit max_examined
-    ) due
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and (due.expires_at is null or due.expires_at > clock));
+  for target in
+    select q.*
+    from unnest(queue_ids) i (id)
+    cross join lateral (select * from queue v where v.id = i.id and v.current offset 0) q
+    where n > 0
+      and not q.paused
+      and exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id) and l.ordered
+        offset 0)
+  loop
+    -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
+    while _starts_with_blocked_groups(target) loop
+      exit when not _park_blocked_groups(target, max_per_group, write_limit);
+      batches := batches + 1;
+      if batches = max_batches or _writes_until(write_limit) = 0 then
+        return target.id;
+      end if;
+      -- The next batch then does not read the index entries of this one.
+      perform _advance_heads(target.id);
+    end loop;
+  end loop;
+  return null;
 end
 $$;
 
-comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
+comment on function _park_backlogs is 'Private: parks the backlogs of blocked groups that hide other jobs in these queues, for sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.';
 
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
 --
@@ -39798,19 +39945,6 @@ as $$
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
-
--- _set_next_maintenance: sets the time that _next_maintenance_at returns.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The caller sets extra_float_digits, so that the stored text is exact.
-create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
-returns text
-language sql
-volatile
-return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
-
-comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
 
 -- _recover_late_jobs: recovers up to n jobs that the ended producers in passed_producer have
 -- committed below the heads of a queue, and returns their number.
@@ -40107,7 +40241,6 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
-  catching_up_seconds constant integer := 5;
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -40147,9 +40280,6 @@ begin
     failure := sqlerrm;
   end;
 
-  if _ready_jobs_go_first(queue_id) then
-    return 'unfinished';
-  end if;
   if not sweep_due then
     sweep_due := exists (
       select
@@ -40164,11 +40294,6 @@ begin
 
   if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
-    -- A first sweep handles a small backlog whole, which a consumer that soon stops would otherwise
-    -- leave. Those that continue it follow each other, so they end fewer jobs to stay short.
-    if _sweep_pause_end(queue_id) > extract(epoch from clock) - catching_up_seconds then
-      perform _set_budget(_budget() || '{"catching_up": true}');
-    end if;
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then
@@ -40188,9 +40313,6 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
-    if unfinished then
-      perform _pause_sweeps(queue_id, took => _now() - clock);
-    end if;
   end if;
 
   if failure is not null then
@@ -40252,6 +40374,19 @@ return set_config(_setting_name('deferred'), defers::text, true);
 
 comment on function _set_deferred_maintenance is 'Private: sets what _defers_maintenance returns.';
 
+-- _set_next_maintenance: sets the time that _next_maintenance_at returns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The caller sets extra_float_digits, so that the stored text is exact.
+create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
+
+comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
+
 -- _set_sweep_position: stores what _sweep_position returns.
 --
 -- Locks:  none.
@@ -40286,7 +40421,7 @@ comment on function _side_rows_are_swept is 'Private: returns whether a claim of
 
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
--- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
+-- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
 -- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -40304,11 +40439,14 @@ declare
   clock constant timestamptz := _now();
   max_side_rows constant integer := least(n, 100);
   target queue;
+  writes bigint;
 begin
   -- A group's backlog that stalls the head would hide the expired leases behind it.
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
-    perform _park_group_backlog(target, 100);
+    writes := _job_writes();
+    perform _park_blocked_groups(target, 100, write_limit => writes + (_budget_left('parking')).n);
+    perform _spend_budget('parking', _job_writes() - writes);
   end if;
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
@@ -40381,7 +40519,8 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
+-- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _dead_letter_jobs,
+--         _requeue_swept_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -40405,7 +40544,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  n_late constant integer := least(n, (_budget_left('late')).n);
   bounds mark := _sweep_bounds(lane_id, clock);
+  searched mark;
+  recovery_cursor mark;
   horizon timestamptz;
   locked record;
   failed bigint[];
@@ -40418,10 +40560,21 @@ begin
     -- Jobs lie below the tail if they were enqueued after the clock was set back.
     bounds.tail := '-infinity';
   end if;
+  -- A backlog of expired or late jobs can be longer than one search. The next search continues
+  -- where that one stopped, so that the leases behind the backlog do not wait for it.
+  searched := bounds;
+  select * into recovery_cursor from _watermark(_recovery_cursor_id(lane_id));
+  if (recovery_cursor.tail, recovery_cursor.tail_id) > (bounds.tail, bounds.tail_id) then
+    searched.tail := recovery_cursor.tail;
+    searched.tail_id := recovery_cursor.tail_id;
+  end if;
 
   -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
   -- max_crashes. A `late` job was committed after the head had passed it.
-  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  locked := _lock_recoverable_jobs(lane_id, searched, n, n_late, n_past_head, clock);
+  if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
+    perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
@@ -40449,7 +40602,8 @@ begin
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
+      or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -40489,9 +40643,9 @@ declare
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('late')).n));
   if late > 0 then
-    perform _spend_budget('leases', late);
+    perform _spend_budget('late', late);
   end if;
   for lane in
     select l.id
@@ -40511,7 +40665,7 @@ begin
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
     -- _jobs_within_budget has already charged the exhausted jobs.
-    perform _spend_budget('leases', swept.recovered + swept.late);
+    perform _spend_budget('leases', swept.recovered), _spend_budget('late', swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
@@ -40523,20 +40677,6 @@ end
 $$;
 
 comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
-
--- _sweep_pause_end: returns the Unix time until which this session's claims take the ready jobs of
--- a queue instead of continuing its sweep, or 0.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _sweep_pause_end(queue_id bigint)
-returns numeric
-language sql
-stable
-return coalesce(nullif(
-  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
-
-comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
 
 -- _sweep_position: returns the queue after which the next sweep starts, and whether a task has left
 -- work in the current pass over the queues.
@@ -40838,6 +40978,7 @@ set jit = off
 as $$
 declare
   selected record;
+  parking_stopped_in bigint;
   swept record;
   expired bigint;
   repaired bigint;
@@ -40852,6 +40993,8 @@ begin
   perform _record_sweep();
 
   selected := _select_queues_to_sweep(n);
+  -- Parking comes first, so that claims can still do the other tasks while it runs.
+  parking_stopped_in := _park_backlogs(selected.ids, n);
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
@@ -40865,8 +41008,8 @@ begin
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
 
-  queues_left := _advance_sweep_cursor(
-    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  queues_left := _advance_sweep_cursor(selected.ids, selected.ends_pass, selected.earlier_work_left,
+    coalesce(swept.first_at_limit, parking_stopped_in));
   -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
   unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
     or (_budget_left('history')).bytes <= 0;
@@ -40901,15 +41044,15 @@ Returns a count for each of these tasks. Later versions may add tasks.
 * `history`: days of history past `keep_done` that were removed.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
-that case, call the function again. A sweep also samples the backlogs for `queue_series`, and
-records its start for `reserve_sweep`.
+that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
+of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
 
 Arguments:
   n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
     which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
     call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The size of a task's rows in the whole call is limited to `n` times
-    64 KiB, but at least 2 MiB.
+    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
+    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -40934,11 +41077,13 @@ set jit = off
 as $$
 declare
   target_id constant bigint := (_find_queue(queue)).id;
+  parking_is_left boolean;
   expired bigint;
   swept record;
   fired record;
 begin
   perform _begin_sweep('sweep_queue', n);
+  parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);
   expired := _expire_in_queue(target_id, n, whole => true);
   fired := _fire_due_schedules(n, target_id);
@@ -40947,7 +41092,8 @@ begin
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
     ('fired', fired.enqueued);
   return query
-  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
+  select 'unfinished', n::bigint
+  where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
 end
 $$;
 
@@ -40996,29 +41142,28 @@ comment on function _sweep_second is 'Private: returns the second of Unix time t
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
---         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
+-- Notes:  Maintenance is due unless its time lies within the longest pause. A later time means
+--         that the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
 create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
 returns boolean
 language sql
 stable
-return width_bucket(
-  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+return width_bucket(date_part('epoch', clock) - abs(_next_maintenance_at(queue_id)),
+  -_max_maintenance_pause(), 0, 1) <> 1;
 
 comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
--- _record_unfinished_maintenance: makes this session's next claim from a queue continue its
--- maintenance.
+-- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _record_unfinished_maintenance(queue_id bigint)
-returns text
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
 language sql
-volatile
-return _set_next_maintenance(queue_id, 0);
+stable
+return _next_maintenance_at(queue_id) < 0;
 
-comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
 
 -- _sweep_is_done: returns whether this session has finished the maintenance of a queue in the
 -- current second.
@@ -43538,25 +43683,26 @@ $$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
 
--- _choose_for_round: selects the jobs that one round of _claim_in_rounds should try to lease.
+-- _choose_candidates: selects the jobs that one round of _run_claim_rounds should try to lease.
 --
--- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
+-- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.
 -- Raises: nothing.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
---         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
+--         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made
 --         further jobs claimable.
 --         If a group of the queue may be paused or have a rate or limits of its own, `states` has
 --         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
---         The caller must then call _enforce_group_limits.
-create or replace function _choose_for_round(
+--         The caller must then call _count_and_hold_groups.
+create or replace function _choose_candidates(
   target queue,
   n integer,
   max_bytes bigint,
   linked boolean,
   together boolean,
   round integer,
+  write_limit bigint,
   inout use_round_robin boolean,
   out free bigint[],
   out candidates tid[],
@@ -43591,7 +43737,8 @@ begin
   -- claim_group to the next round, which scans in order.
   if use_round_robin or round = 1 and 'group_order' = any (features) then
     use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    front := _scan_in_turn(
+      target, case when together then 1 else n end, linked, limited, write_limit);
     free := '{}';
     candidates := front.candidates;
     grouped := candidates;
@@ -43602,17 +43749,18 @@ begin
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
+    front := _scan_by_run_time(target, n, together, round, limited, write_limit);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
     jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+      jobs_may_remain :=
+        _evaluate_dependencies(front.unevaluated[1:1000], write_limit) > 0 or jobs_may_remain;
     end if;
     if linked then
-      perform _evaluate_group_heads(target, front.groups);
+      perform _evaluate_next_in_groups(target, front.groups, write_limit);
     end if;
     -- test point: grouped claim clock
     clock := _now();
@@ -43668,19 +43816,19 @@ begin
 end
 $$;
 
-comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _run_claim_rounds should try to lease.';
 
--- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
--- The others are parked, or cancelled or held according to on_dead.
+-- _evaluate_dependencies: evaluates the prerequisites of jobs of one queue and returns how many
+-- may run. The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
 -- Raises: nothing.
--- Notes:  It evaluates the first jobs, as far as the write budget allows.
+-- Notes:  It evaluates the first jobs, as far as write_limit allows.
 --         A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.
 --         A job in a wait may run before its children have ended. Their number is then stored as 0,
 --         so that the handler does not take them for finished; see _requeue_parents.
-create or replace function _evaluate_deps(ids bigint[])
+create or replace function _evaluate_dependencies(ids bigint[], write_limit bigint)
 returns bigint
 language plpgsql
 volatile
@@ -43697,17 +43845,17 @@ declare
   free bigint;
   early bigint;
   dependent record;
-  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
+  allowed constant bigint[] := ids[1:least(_writes_until(write_limit), cardinality(ids))::integer];
   locked constant bigint[] := array(
-    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
+    select j.id from job j where j.id = any (allowed) order by j.id for update skip locked);
   queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
 begin
   perform _park_dependents(locked);
-  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
+  -- A cancelled job can have many dependents of its own, so the limit is tested after each.
   for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
     continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
     perform _apply_on_dead(array[dependent.id]);
-    exit when _writes_left() = 0;
+    exit when _writes_until(write_limit) = 0;
   end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,
@@ -43740,16 +43888,16 @@ begin
 end
 $$;
 
-comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+comment on function _evaluate_dependencies is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
 
--- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
+-- _evaluate_next_in_groups: evaluates the dependencies of the next jobs in each group.
 --
--- Locks:  as _evaluate_deps.
+-- Locks:  as _evaluate_dependencies.
 -- Raises: nothing.
 -- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
---         repeats up to ten times while it makes progress and the write budget lasts. Locked
---         jobs stay unevaluated.
-create or replace function _evaluate_group_heads(target queue, groups text[])
+--         repeats up to ten times while it makes progress within write_limit. Locked jobs stay
+--         unevaluated.
+create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
 returns void
 language plpgsql
 volatile
@@ -43785,21 +43933,21 @@ begin
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated
-      limit _writes_left());
+      limit _writes_until(write_limit));
     exit when candidates in ('{}', evaluated);
-    perform _evaluate_deps(candidates);
+    perform _evaluate_dependencies(candidates, write_limit);
     evaluated := candidates;
   end loop;
 end
 $$;
 
-comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
+comment on function _evaluate_next_in_groups is 'Private: evaluates the dependencies of the next jobs in each group.';
 
--- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
+-- _evaluate_next_in_lanes: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
--- Locks:  as _evaluate_deps and _unpark_for_claim.
+-- Locks:  as _evaluate_dependencies and _unpark_for_claim.
 -- Raises: nothing.
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
 returns void
 language plpgsql
 volatile
@@ -43822,17 +43970,17 @@ begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
   end if;
-  perform _reserve_writes(n);
+  write_limit := _write_limit_for(n, write_limit);
   loop
-    -- The jobs are in the order of a claim, because the budget may cover only the first.
+    -- The jobs are in the order of a claim, because the limit may cover only the first.
     select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
       count(*) filter (where not r.unevaluated)
     into candidates, ready
     from (
       select distinct l.id
       from lane l
-      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
-        and _last_lane(_evaluate_lane_heads.queue_id)
+      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
+        and _last_lane(_evaluate_next_in_lanes.queue_id)
     ) lane
     left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
@@ -43849,9 +43997,9 @@ begin
       limit reach
     ) r;
     if candidates is not null then
-      ready := ready + _evaluate_deps(candidates);
+      ready := ready + _evaluate_dependencies(candidates, write_limit);
     end if;
-    exit when ready >= n or _writes_left() = 0;
+    exit when ready >= n or _writes_until(write_limit) = 0;
     if candidates is not null and reach < max_reach then
       -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
       -- make the worker sleep.
@@ -43861,14 +44009,14 @@ begin
       -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
-      perform _reserve_writes(n);
+      write_limit := _write_limit_for(n, write_limit);
       clock := _now();
     end if;
   end loop;
 end
 $$;
 
-comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
 
 -- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
 --
@@ -43952,14 +44100,19 @@ $$;
 
 comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
 
--- _group_can_start: returns whether a claim could lease a job of a group now.
+-- _group_may_start: returns whether a claim could lease a job of a group now.
 --
--- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
+-- Locks:  as _evaluate_next_in_groups. It tries the group lock and one job row, and releases both.
 -- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
 --         another claim would take the group for blocked.
-create or replace function _group_can_start(target queue, key text, tail timestamptz)
+create or replace function _group_may_start(
+  target queue,
+  key text,
+  tail timestamptz,
+  write_limit bigint
+)
 returns boolean
 language plpgsql
 volatile
@@ -43988,7 +44141,7 @@ begin
   then
     return false;
   end if;
-  perform _evaluate_group_heads(target, array[key]);
+  perform _evaluate_next_in_groups(target, array[key], write_limit);
   begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
@@ -44003,7 +44156,7 @@ begin
 end
 $$;
 
-comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+comment on function _group_may_start is 'Private: returns whether a claim could lease a job of a group now.';
 
 -- _interleave_groups: returns the ctids of up to n jobs that may run next in the given groups: the
 -- first job of each group, then the second of each, and so on.
@@ -44271,7 +44424,7 @@ comment on function _next_in_groups is 'Private: returns the ctids of the jobs t
 -- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
---         and so on. `states` has the limits of all the groups, for _enforce_group_limits.
+--         and so on. `states` has the limits of all the groups, for _count_and_hold_groups.
 create or replace function _next_within_limits(
   target queue,
   groups text[],
@@ -44387,22 +44540,23 @@ return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_s
 
 comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
 
--- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_by_run_time: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
---         in all, held until the transaction ends; as _group_can_start.
+--         in all, held until the transaction ends; as _group_may_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of
 --         jobs or groups. `together` is set for claim_group.
 --         If the queue has group limits (`limited`), a group's share is at most its `cap`.
-create or replace function _scan_in_order(
+create or replace function _scan_by_run_time(
   target queue,
   n integer,
   together boolean,
   round integer,
   limited boolean,
+  write_limit bigint,
   out free bigint[],
   out groups text[],
   out shares integer[],
@@ -44419,8 +44573,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
-  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
+  -- The later rounds read past the jobs that the claim has not parked. That costs a tenth as much.
+  lookahead constant integer := case when round = 1 then 5000 else 10000 end;
   lookahead_if_held constant integer := 1000;
   stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
@@ -44504,7 +44658,7 @@ begin
       -- A widened scan meets many groups, so it locks only those that can start a job.
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+        if not _group_may_start(coalesce(own, target), ready.group_key, tail, write_limit) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;
@@ -44545,24 +44699,25 @@ begin
 end
 $$;
 
-comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+comment on function _scan_by_run_time is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
--- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
+-- _scan_in_turn: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
---         locks; as _rotate_groups and _evaluate_group_heads.
+--         locks; as _rotate_groups and _evaluate_next_in_groups.
 -- Raises: nothing.
--- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
---         as in _next_within_limits. For each lane, highest priority first:
+-- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_by_run_time, and `states`
+--         is as in _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
 --            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _scan_round_robin(
+create or replace function _scan_in_turn(
   target queue,
   n integer,
   linked boolean,
   limited boolean,
+  write_limit bigint,
   out candidates tid[],
   out states group_state[],
   out skipped_jobs integer,
@@ -44642,7 +44797,7 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, groups);
+        perform _evaluate_next_in_groups(target, groups, write_limit);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
@@ -44674,7 +44829,7 @@ begin
 end
 $$;
 
-comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+comment on function _scan_in_turn is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 -- _trim_to_bytes: returns the jobs up to the one at which their size exceeds max_bytes.
 --
@@ -45098,13 +45253,19 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  is_pausing boolean;
   deferred boolean;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
-  -- claim in a tight loop. Nor does it for a paused sweep, which the next claim would not continue.
+  -- claim in a tight loop.
   if _maintenance_is_unfinished(target.id) then
-    if not _ready_jobs_go_first(target.id) then
+    -- Maintenance pauses only so that due jobs can run. Without any, the pause ends at once.
+    is_pausing := not (_maintenance_is_due(target.id, clock) or target.paused);
+    if is_pausing then
+      select first_due <= clock into is_pausing from _first_due_at(target, clock) first_due;
+    end if;
+    if is_pausing is not true then
       perform _clear_unfinished_maintenance(target.id);
       outcome := 'again';
       delay_ms := 1;
@@ -45892,11 +46053,119 @@ return case when (_has_side_rows(j) or queue_limit is not null) and not popping
 
 comment on function _attempt_deadline is 'Private: records and returns the time at which max_run_time ends the attempt that a claim is starting, or returns null if there is no limit.';
 
+-- _begin_claim: checks the arguments of a claim, maintains its queue, and returns what
+-- _run_claim needs to lease the jobs.
+--
+-- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_next_in_lanes.
+-- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
+--         visibility_timeout.
+-- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
+--         visibility_timeout. The other results describe the queue. The planner settings are those
+--         of _run_claim.
+create or replace function _begin_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  inout write_limit bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _begin_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if not _is_worker_label(worker) then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    write_limit := coalesce(write_limit, _new_write_limit());
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+comment on function _begin_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _run_claim needs to lease the jobs.';
+
 -- _claim_after_suspects: continues a claim of n jobs that took only `taken`, because
 -- _release_suspects released the others.
 --
--- Locks:  as _postpone_suspects and _claim_jobs.
--- Raises: as _claim_jobs.
+-- Locks:  as _postpone_suspects and _run_claim.
+-- Raises: as _run_claim.
 create or replace function _claim_after_suspects(
   queue text,
   worker text,
@@ -45925,8 +46194,9 @@ begin
     perform _set_suspect_threshold(null);
     -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
     exit when not _postpone_suspects(target.id, n - taken, threshold);
-    return query select * from _claim_jobs(
-      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    -- The first claim has had the call's writes, so this one gets only _write_limit_for its jobs.
+    return query select * from _run_claim(queue, worker, n - taken, visibility_timeout, max_bytes,
+      together, write_limit => 0, continuing => true);
     get diagnostics more = row_count;
     taken := taken + more;
   end loop;
@@ -45939,10 +46209,10 @@ comment on function _claim_after_suspects is 'Private: continues a claim of n jo
 -- _claim_from_queues: claims up to n jobs from a list of queue names and patterns. The arguments
 -- and rows are those of settle_and_claim.
 --
--- Locks:  as _claim_jobs. No further claim starts once the claims have taken max_locks group and
+-- Locks:  as _run_claim. No further claim starts once the claims have taken max_locks group and
 --         limit locks, or have written max_other_writes jobs besides those that they return.
--- Raises: as _claim_listed_queue.
--- Notes:  The claims share the write budget, and the budget of their maintenance.
+-- Raises: as _claim_one_queue.
+-- Notes:  The claims share one write limit, and the budget of their maintenance.
 create or replace function _claim_from_queues(
   queues text[],
   worker text,
@@ -45980,6 +46250,7 @@ declare
   max_locks constant integer := 500;
   max_other_writes constant integer := 5000;
   several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  write_limit bigint;
   last_write bigint;
   bytes_left bigint;
   is_pattern boolean;
@@ -45992,7 +46263,8 @@ declare
 begin
   -- One claim bounds its own work. Several need a common bound, however many queues there are.
   if several then
-    perform _set_locks_left(max_locks), _open_write_budget();
+    perform _set_locks_left(max_locks);
+    write_limit := _new_write_limit();
     last_write := _job_writes() + max_other_writes;
   end if;
   for i in 1..cardinality(queues) loop
@@ -46029,8 +46301,9 @@ begin
           priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
           children
         in
-          select 'claimed', i::bigint, c.* from _claim_listed_queue(
-            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+          select 'claimed', i::bigint, c.* from _claim_one_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+          ) c
         loop
           bytes_left := bytes_left - _payload_bytes(payload, headers);
           taken := taken + 1;
@@ -46038,8 +46311,9 @@ begin
         end loop;
       else
         return query
-        select 'claimed', i::bigint, c.* from _claim_listed_queue(
-          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        select 'claimed', i::bigint, c.* from _claim_one_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+        ) c;
         get diagnostics taken = row_count;
       end if;
       n := n - taken;
@@ -46056,298 +46330,19 @@ $$;
 
 comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
 
--- _claim_in_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
--- queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.
---
--- Locks:  the claimed rows (SKIP LOCKED); as _choose_for_round, _enforce_group_limits,
---         _park_group_backlog and _release_suspects.
--- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
--- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
---         rounds.
-create or replace function _claim_in_rounds(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_rounds constant integer := 6;
-  rounds_before_parking constant integer := 3;
-  max_skipped_jobs constant integer := 200;
-  max_parked_per_group constant integer := 1000;
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-  is_last_round boolean;
-begin
-  if target.paused then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  perform _reserve_writes(n);
-
-  for round in 1..max_rounds loop
-    -- Once the write budget is spent, one more round scans further instead of parking. The next
-    -- claim continues. Round robin needs no budget, because it passes a backlog.
-    is_last_round := round > 1 and _writes_left() = 0;
-
-    -- 1. Select candidates and lock their groups.
-    chosen := _choose_for_round(
-      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
-
-    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        -- Under max_running, the end of the lease must notify idle consumers.
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_in_rounds.worker,
-        lease_until = least(
-          chosen.clock + coalesce(
-            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
-              _claim_in_rounds.worker, chosen.clock)),
-            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
-            _job_timeout(j, target.version, target.visibility_timeout)),
-          _attempt_deadline(j, run_time, chosen.clock, popping))
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    -- One suspect affects all rows, because the later jobs of its group are released with it.
-    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
-      or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-    get diagnostics taken = row_count;
-
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-
-    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
-    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
-    -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
-    parking_moved_jobs := false;
-    if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
-    then
-      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
-    end if;
-
-    -- 5. Repeat if another scan may find the missing jobs.
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
-    exit when is_last_round and not use_round_robin;
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and max_bytes is not null;
-    n := n - taken;
-  end loop;
-end
-$$;
-
-comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
-
--- _claim_jobs: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
---
--- Locks:  as _prepare_claim; the claimed rows (SKIP LOCKED); as _claim_within_limits,
---         _claim_in_rounds, _release_suspects and _claim_after_suspects.
--- Raises: as _prepare_claim and _claim_in_rounds.
--- Notes:  `max_bytes` is as in settle_and_claim.
---         `together` takes the jobs from one group, for claim_group.
---         `popping` exempts pop, which holds no job, from max_run_time and the limit on suspects.
---         `continuing` marks the further claims of stage 3.
-create or replace function _claim_jobs(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint default null,
-  together boolean default false,
-  popping boolean default false,
-  continuing boolean default false
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target record;
-  clock timestamptz;
-  taken integer;
-begin
-  -- 1. Check the arguments, and read and maintain the queue.
-  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
-  if target.max_jobs is null then
-    return;
-  end if;
-
-  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
-  if target.has_limits then
-    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  elsif target.has_groups or together then
-    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  else
-    clock := _now();
-    -- test point: claim update
-    return query
-    with claimed as (
-      -- No index has these columns, so the update is HOT.
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        worker = _claim_jobs.worker,
-        lease_until = least(
-          clock + coalesce(
-            -- The start of an attempt is computed from lease_until and the job's timeout. So a
-            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
-            (select _note_custom_lease(
-              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
-            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
-            _job_timeout(j, target.version, target.default_timeout)),
-          -- No lease outlasts max_run_time.
-          _attempt_deadline(j, target.max_run_time, clock, popping))
-      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
-      -- since the statement's snapshot is left for the next claim.
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
-        cross join lateral (
-          select r.ctid from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0  -- The predicate of the index job_claim.
-            -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null  -- Maintenance recovers expired leases.
-            and r.turn is null  -- The job has no group and waits for no other job.
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit target.max_jobs
-          for update skip locked
-        ) ready
-        limit target.max_jobs))
-      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
-        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
-        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select * from claimed c
-    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
-    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
-      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  -- 3. Claim other jobs in place of the suspects that stage 2 released.
-  if _suspect_threshold() is not null and not continuing then
-    get diagnostics taken = row_count;
-    return query select * from _claim_after_suspects(
-      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
-  end if;
-end
-$$;
-
-comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
-
--- _claim_listed_queue: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does
+-- _claim_one_queue: calls _run_claim. With `missing_ok`, it returns no rows if the queue does
 -- not exist, as when it was dropped after it matched a pattern.
 --
--- Locks:  as _claim_jobs.
--- Raises: as _claim_jobs.
-create or replace function _claim_listed_queue(
+-- Locks:  as _run_claim.
+-- Raises: as _run_claim.
+create or replace function _claim_one_queue(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
   max_bytes bigint,
   together boolean,
+  write_limit bigint,
   missing_ok boolean
 )
 returns setof claimed_job
@@ -46358,29 +46353,29 @@ as $$
 begin
   -- An exception block starts a subtransaction, which a named queue does not need.
   if not missing_ok then
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
     return;
   end if;
   begin
     -- test point: claim matched queue
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
   exception when sqlstate 'JQ001' then
-    -- _claim_jobs raises the error before it returns any row.
+    -- _run_claim raises the error before it returns any row.
     return;
   end;
 end
 $$;
 
-comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+comment on function _claim_one_queue is 'Private: calls _run_claim. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
 
--- _claim_within_limits: claims as many of n jobs as max_running and rate_limit allow.
+-- _claim_under_limits: claims as many of n jobs as max_running and rate_limit allow.
 --
--- Locks:  as _lock_limit_usage and _claim_in_rounds.
--- Raises: as _claim_in_rounds.
--- Notes:  The arguments are those of _claim_in_rounds.
-create or replace function _claim_within_limits(
+-- Locks:  as _lock_limit_usage and _run_claim_rounds.
+-- Raises: as _run_claim_rounds.
+-- Notes:  The arguments are those of _run_claim_rounds.
+create or replace function _claim_under_limits(
   queue text,
   worker text,
   n integer,
@@ -46388,7 +46383,8 @@ create or replace function _claim_within_limits(
   max_bytes bigint,
   together boolean,
   popping boolean,
-  has_side_rows boolean
+  has_side_rows boolean,
+  write_limit bigint
 )
 returns setof claimed_job
 language plpgsql
@@ -46426,8 +46422,8 @@ begin
   end if;
   return query
   with claimed as materialized (
-    select * from _claim_in_rounds(
-      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit)
   ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
@@ -46447,7 +46443,7 @@ begin
 end
 $$;
 
-comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
 -- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
 -- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
@@ -46670,7 +46666,7 @@ comment on function _lock_limit_usage is 'Private: returns the leases and recent
 -- Locks:  as _is_maintained_by_others; the only due job (SKIP LOCKED), which the claim then takes.
 -- Raises: nothing.
 -- Notes:  Call it if _claim_must_maintain. All idle consumers wake for each job, and all but one
---         find nothing. The stages of _claim_jobs would cost each of them several times as much.
+--         find nothing. The stages of _run_claim would cost each of them several times as much.
 create or replace function _lost_race(target queue)
 returns text
 language plpgsql
@@ -46827,118 +46823,6 @@ $$;
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
--- _prepare_claim: checks the arguments of a claim, maintains its queue, and returns what
--- _claim_jobs needs to lease the jobs.
---
--- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_lane_heads.
--- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
---         visibility_timeout.
--- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
---         visibility_timeout. The other results describe the queue. The planner settings are those
---         of _claim_jobs.
-create or replace function _prepare_claim(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  out max_jobs integer,
-  out custom_timeout interval,
-  out id bigint,
-  out version bigint,
-  out default_timeout interval,
-  out max_attempts integer,
-  out max_run_time interval,
-  out has_limits boolean,
-  out has_groups boolean,
-  out has_side_rows boolean
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  has_pause boolean;
-  must_read_lanes boolean;
-begin
-  -- 1. Read the queue.
-  loop
-    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
-      exists (
-        select from lane l
-        where l.id between _first_lane(q.id) and _last_lane(q.id)
-          and (l.ordered or _lane_has_side_rows(l)))
-    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
-    from queue q
-    where q.name = _prepare_claim.queue collate "C" and q.current;
-    exit when found;
-    -- test point: claim missing queue
-    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
-  end loop;
-
-  -- 2. Check the arguments.
-  if visibility_timeout is not null then
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    custom_timeout := _fixed_interval(visibility_timeout);
-  end if;
-  if not _is_worker_label(worker) then
-    raise exception 'worker must be a label of 1 to 200 bytes'
-      using errcode = '22023',
-        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-        hint = 'Use the host name and process id, for example.';
-  end if;
-
-  -- Only groups and dependencies need the write budget. A call that claims from several queues has
-  -- _locks_left, and has opened one budget for all.
-  if must_read_lanes then
-    perform _open_write_budget() where _locks_left() is null;
-  end if;
-
-  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
-    end if;
-  end if;
-
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
-  if must_read_lanes then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
-    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
-    if has_side_rows then
-      -- Even a call that claims nothing applies on_dead to the first jobs.
-      perform _evaluate_lane_heads(id, greatest(n, 0));
-      max_run_time := _queue_run_limit(id);
-    end if;
-  end if;
-
-  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
-  if (n > 0) is not true then
-    return;
-  elsif has_pause then
-    -- A timed pause may have reached its end.
-    if _pause_end(id) > _now() then
-      return;
-    end if;
-  end if;
-  if max_bytes is null then
-    max_jobs := n;
-  else
-    max_jobs := _count_within_bytes(id, n, max_bytes);
-  end if;
-end
-$$;
-
-comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
-
 -- _release_suspects: releases the newly claimed suspects that a worker may not hold, and returns
 -- their ids.
 --
@@ -47033,6 +46917,297 @@ end
 $$;
 
 comment on function _release_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+
+-- _run_claim: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
+--
+-- Locks:  as _begin_claim; the claimed rows (SKIP LOCKED); as _claim_under_limits,
+--         _run_claim_rounds, _release_suspects and _claim_after_suspects.
+-- Raises: as _begin_claim and _run_claim_rounds.
+-- Notes:  `max_bytes` is as in settle_and_claim.
+--         `together` takes the jobs from one group, for claim_group.
+--         `write_limit` is the _new_write_limit of a call that makes several claims.
+--         `popping` exempts pop, which holds no job, from max_run_time and the limit on suspects.
+--         `continuing` marks the further claims of stage 3.
+create or replace function _run_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  write_limit bigint default null,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _begin_claim(queue, worker, n, visibility_timeout, max_bytes, write_limit);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_under_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  elsif target.has_groups or together then
+    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _run_claim.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _run_claim.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _run_claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _run_claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+comment on function _run_claim is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+-- _run_claim_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
+-- queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.
+--
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _count_and_hold_groups,
+--         _park_blocked_groups and _release_suspects.
+-- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
+-- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
+--         rounds.
+create or replace function _run_claim_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _run_claim_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
 
 -- _set_suspect_threshold: sets _suspect_threshold. Null clears it.
 --
@@ -47155,9 +47330,9 @@ comment on function _within_lock_share is 'Private: returns n, reduced so that a
 
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  as _claim_jobs.
--- Raises: as _claim_jobs.
--- Notes:  Read _claim_jobs next. It has the stages of a claim and the leasing statement, which
+-- Locks:  as _run_claim.
+-- Raises: as _run_claim.
+-- Notes:  Read _run_claim next. It has the stages of a claim and the leasing statement, which
 --         claim_group, pop and settle_and_claim use with further arguments.
 create or replace function claim(
   queue text,
@@ -47172,7 +47347,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
+  return query select * from _run_claim(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -47180,8 +47355,9 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. Each claim increases the job's `token` and `attempt`.
-Settle each job with its `job_id` and `token` before `lease_until`.
+select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
+`lease_until`.
 
 Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
 an empty claim, sleep only for the time that `claim_delay_ms` returns.
@@ -47222,7 +47398,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
+  return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -47267,7 +47443,7 @@ declare
   tokens bigint[] := array[]::bigint[];
 begin
   -- The lease is fixed, because the queue's own could expire during this call.
-  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
+  for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;
@@ -47296,7 +47472,7 @@ $comment$;
 
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_before_claim, then as _lost_race and _claim_jobs or _claim_from_queues, which
+-- Locks:  as _settle_before_claim, then as _lost_race and _run_claim or _claim_from_queues, which
 --         skip locked rows; with the option expect_commits, then as _awaits_commit.
 -- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
@@ -47415,7 +47591,7 @@ begin
     if has_one_queue and (n > 0 or max_bytes is null) then
       return query
       select 'claimed', 1::bigint, c.*
-      from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+      from _run_claim(queues[1], worker, n, visibility_timeout, max_bytes) c;
     else
       perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
       return query select * from _claim_from_queues(
@@ -47546,6 +47722,135 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 set local check_function_bodies = off;
 
+create or replace function _park_group_backlog(target queue, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  min_per_group constant integer := 100;
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_left() = 0;
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    excess := '{}';
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
 create or replace function _empty_legacy_tables()
 returns setof regclass
 language sql
@@ -47559,11 +47864,1052 @@ as $$
     and not _is_subscriber()
 $$;
 
+create or replace function _evaluate_deps(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  free bigint;
+  early bigint;
+  dependent record;
+  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
+  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
+    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
+    perform _apply_on_dead(array[dependent.id]);
+    exit when _writes_left() = 0;
+  end loop;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at <> 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free + early;
+end
+$$;
+
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
+      ) x
+      where x.unevaluated
+      limit _writes_left());
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  max_reach constant integer := 1000;
+  clock timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+  unparked boolean := false;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  perform _reserve_writes(n);
+  loop
+    -- The jobs are in the order of a claim, because the budget may cover only the first.
+    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
+      count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    if candidates is not null then
+      ready := ready + _evaluate_deps(candidates);
+    end if;
+    exit when ready >= n or _writes_left() = 0;
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
+    else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      perform _reserve_writes(n);
+      clock := _now();
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+create or replace function _enforce_group_limits(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+  share integer;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _writes_left() > 0 then
+      share := greatest(1000 / cardinality(held), 20);
+    else
+      -- A group that started no job is still in its lane, where the next claim finds it. The others
+      -- need a postponed job now.
+      continue when limits_moved_jobs and (key = any (started)) is not true;
+      share := 1;
+    end if;
+    if _hold_group(target, key, share) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
+end
+$$;
+
 create or replace function _limits_lock_key_0003(queue_id bigint)
 returns bigint
 language sql
 stable
 return _group_lock_key(queue_id, '');
+
+create or replace function _scan_in_order(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
+  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
+  clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
+
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function _choose_for_round(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  perform _reserve_writes(n);
+
+  for round in 1..max_rounds loop
+    -- Once the write budget is spent, one more round scans further instead of parking. The next
+    -- claim continues. Round robin needs no budget, because it passes a backlog.
+    is_last_round := round > 1 and _writes_left() = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+create or replace function _claim_jobs(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  elsif target.has_groups or together then
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _claim_jobs.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+create or replace function _claim_listed_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+  exception when sqlstate 'JQ001' then
+    -- _claim_jobs raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+create or replace function _claim_within_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_in_rounds(
+      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
 
 create or replace function _deferred_link_flags()
 returns bigint[]
@@ -47585,6 +48931,79 @@ begin
     where i.inhparent = 'done_job_legacy'::regclass
       and c.relname ~ '^done_job_[0-9]{8}$'
       and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+create or replace function _lock_jobs_to_recover(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with candidates as (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at
+    from job j
+    where j.lane_id = _lock_jobs_to_recover.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    -- A job behind a longer run of expired jobs waits until that run shrinks.
+    limit n::bigint + _max_expired_run()
+  ), below_head as (
+    select locked.*
+    from candidates seen
+    cross join lateral (
+      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+      from job j
+      where j.id = seen.id
+        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+        and j.run_at = seen.run_at
+        and (j.lease_until is null or j.lease_until <= clock)
+      for update of j skip locked
+    ) locked
+    -- Jobs past expires_at are left to _dead_letter_expired.
+    where seen.expires_at is null or seen.expires_at > clock
+    limit n
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as materialized (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed)
+  into retryable, exhausted, late
+  from classified c;
 end
 $$;
 
@@ -47618,15 +49037,249 @@ as $$
   ) v (name, type, release, applies_to, in_follow_up)
 $$;
 
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if not _is_worker_label(worker) then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- Only groups and dependencies need the write budget. A call that claims from several queues has
+  -- _locks_left, and has opened one budget for all.
+  if must_read_lanes then
+    perform _open_write_budget() where _locks_left() is null;
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_lane_heads(id, greatest(n, 0));
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+create or replace function _record_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return _set_next_maintenance(queue_id, 0);
+
+create or replace function _set_write_limit(writes bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('write_limit'), writes::text, true);
+
+create or replace function _open_write_budget()
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + 2000);
+
+create or replace function _pause_sweeps(queue_id bigint, took interval)
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
+  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
+
+create or replace function _ready_jobs_go_first(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_examined constant integer := 1000;
+  clock constant timestamptz := _now();
+begin
+  -- An end that is more than a second ahead means that the clock was set back.
+  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
+    return false;
+  end if;
+  -- No claim takes the jobs of a paused queue.
+  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
+    return false;
+  end if;
+  return exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.expires_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit max_examined
+    ) due
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and (due.expires_at is null or due.expires_at > clock));
+end
+$$;
+
+create or replace function _writes_left()
+returns bigint
+language sql
+volatile
+return greatest(0, coalesce(
+  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
+
+create or replace function _reserve_writes(n integer)
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
+
+create or replace function _sweep_pause_end(queue_id bigint)
+returns numeric
+language sql
+stable
+return coalesce(nullif(
+  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
+
+comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
+
 comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
 
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
+
+comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+
+comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+
 comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+
+comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
+
+comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
 comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
 
 comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
 
+comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
 comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
+comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
+comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+
+comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
+
+comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
+
+comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
+
+comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
+
+comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
+
+comment on function _writes_left is 'Private: returns how many more jobs the current call may write; see _open_write_budget.';
 
 do $$ begin perform _finish_release(); end $$;
 

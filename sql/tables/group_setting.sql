@@ -1,7 +1,7 @@
 -- group_setting: the pauses and the own limits of groups. Most groups have no row.
 --
 -- Claims only read these rows. A row remains for an hour after its pause, because claims unpark the
--- backlog of a group faster while its queue has a row here (_enforce_group_limits).
+-- backlog of a group faster while its queue has a row here (_count_and_hold_groups).
 create table group_setting (
   queue_id bigint not null,
   group_key text collate "C" not null,

@@ -19,7 +19,7 @@ create table group_throttle (
 create index group_throttle_sweep on group_throttle (counted_until)
 where isfinite(counted_until);
 
-comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
+comment on table group_throttle is 'Usage of group rates. Written by claims.';
 comment on column group_throttle.queue_id is 'Id of the queue.';
 comment on column group_throttle.group_key is 'Key of the group.';
 comment on column group_throttle.counted_until is

@@ -7,8 +7,9 @@
 -- The table is append-only, because a row updated twenty times a second would itself become a long
 -- chain of dead versions. A watermark is a lower bound, so an old one is slower but still correct.
 --
--- A row with a negative lane_id is the cursor of _sweep_keys for the queue -lane_id. Its head is
--- the dedup.sweep_at from which the next sweep continues.
+-- A row with a negative lane_id is a cursor. That of _key_cursor_id has as its head the
+-- dedup.sweep_at from which _sweep_keys continues. That of _recovery_cursor_id has as its tail the
+-- position from which _sweep_lane continues, and exists only while a backlog exceeds one search.
 create table mark (
   lane_id bigint not null,
   seq bigint generated always as identity,
@@ -28,7 +29,7 @@ create table mark (
 comment on table mark is
   'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
 comment on column mark.lane_id is
-  'Id of the lane, or the negated queue id for a dedup sweep cursor.';
+  'Id of the lane, or a negative id for the cursor of a sweep.';
 comment on column mark.seq is 'The highest value of a lane marks its current row.';
 comment on column mark.head is
   'No claimable job has an earlier run_at, except late commits, which sweeps recover.';

@@ -17,7 +17,7 @@ create table throttle (
 );
 
 comment on table throttle is
-  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+  'Usage of queue limits. A claim appends a row and deletes the previous one.';
 comment on column throttle.queue_id is 'Id of the queue.';
 comment on column throttle.seq is 'The highest value of a queue marks its current row.';
 comment on column throttle.job_ids is 'Jobs that were leased when the row was written.';

@@ -25,11 +25,11 @@ def _within(function: str) -> str:
 
 
 # The first frame of the stack is the trigger, and the second has the leasing statement.
-_PLAIN = r"strpos(split_part(stack, E'\nPL/pgSQL function ', 2), '_claim_jobs(text') > 0"
+_PLAIN = r"strpos(split_part(stack, E'\nPL/pgSQL function ', 2), '_run_claim(text') > 0"
 _GROUPED = "new.group_key is not null"
 # Group limits and claim_group also call the functions that select the jobs of a group.
 _IN_ORDER = (
-    f"{_GROUPED} and {_ran('_scan_in_order')}"
+    f"{_GROUPED} and {_ran('_scan_by_run_time')}"
     f" and not {_ran('_next_within_limits')} and not {_ran('_choose_batch')}"
 )
 # A job that others only wait for is linked too, but no claim has to evaluate it.
@@ -39,13 +39,13 @@ PATHS = {
     "plain": _PLAIN,
     "groups with one slot": f"{_IN_ORDER} and {_ran('_first_in_groups')}",
     "groups with several slots": f"{_IN_ORDER} and not {_ran('_first_in_groups')}",
-    "ungrouped jobs in rounds": f"{_within('_claim_in_rounds')} and not {_GROUPED}",
+    "ungrouped jobs in rounds": f"{_within('_run_claim_rounds')} and not {_GROUPED}",
     "widened scan": "strpos(ran, ' widened ') > 0",
-    "round robin": f"{_GROUPED} and {_ran('_scan_round_robin')}",
+    "round robin": f"{_GROUPED} and {_ran('_scan_in_turn')}",
     "group batch": f"{_GROUPED} and {_ran('_choose_batch')}",
     "ungrouped batch": f"not {_GROUPED} and {_ran('_choose_batch')}",
     "group limits": f"{_GROUPED} and {_ran('_next_within_limits')}",
-    "queue limits": _within("_claim_within_limits"),
+    "queue limits": _within("_claim_under_limits"),
     "plain with dependencies": f"{_PLAIN} and {_EVALUATED}",
     "groups with dependencies": f"{_GROUPED} and {_EVALUATED}",
     "run limit": "exists (select from run_limit r where r.job_id = new.id and r.token = new.token)",
@@ -60,9 +60,9 @@ PATHS = {
 _SETTING = "test.claim_functions"
 _RAN = f"coalesce(current_setting('{_SETTING}', true), '')"
 _STARTS = {
-    "_prepare_claim": "' '",
-    "_scan_in_order": "' _scan_in_order ' || case when $4 > 2 then 'widened ' else '' end",
-    "_scan_round_robin": "' _scan_round_robin '",
+    "_begin_claim": "' '",
+    "_scan_by_run_time": "' _scan_by_run_time ' || case when $4 > 2 then 'widened ' else '' end",
+    "_scan_in_turn": "' _scan_in_turn '",
 }
 """The functions that begin a claim or a round, and the value with which they restart `ran`."""
 

@@ -13,8 +13,8 @@
  *
  * Steps and their SQL functions:
  *   `producer`: enqueue
- *   `lease_next`: _scan_in_order, _next_in_groups, _claim_in_rounds
- *   `park_backlog`: _park_group_backlog, _park_group_jobs
+ *   `lease_next`: _scan_by_run_time, _next_in_groups, _run_claim_rounds
+ *   `park_backlog`: _park_blocked_groups, _park_group_jobs
  *   `retry_unparks`: _retry_unparks
  *   `finisher`: ack, cancel, retry_many, _release_keys_and_slots
  *   `unpark_next`: _unpark_group_jobs
@@ -154,7 +154,7 @@ inline find_backlog() {
   seen = seen && group_is_free; holder = (seen -> holder : 0); first = 0
 }
 
-/* The rest of _park_group_backlog. The caller need not hold the group lock. */
+/* The rest of _park_blocked_groups. The caller need not hold the group lock. */
 inline park_backlog() {
   if
   :: d_step { holder == NONE -> unpark_next(); seen = 0; holder = 0 }
@@ -178,7 +178,7 @@ inline park_backlog() {
 
 /* Selects and leases the next job. */
 inline lease_next() {
-  d_step {                             /* _scan_in_order tries the lock; _next_in_groups */
+  d_step {                             /* _scan_by_run_time tries the lock; _next_in_groups */
     scan_group();
     if
     :: holder != NONE && job(holder).state == requeued -> first = holder; seen = 1
@@ -198,7 +198,7 @@ inline lease_next() {
   }
 }
 
-/* One round of _claim_in_rounds. `atomic` joins a statement with the local tests after it. */
+/* One round of _run_claim_rounds. `atomic` joins a statement with the local tests after it. */
 inline claim() {
   do
   :: atomic { lease_next(); if :: taken -> taken = 0; break :: else fi };

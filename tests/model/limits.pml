@@ -10,7 +10,7 @@
  * group's row in group_setting is not modelled.
  *
  * Steps and their SQL functions:
- *   `park`: _try_share_limits, _hold_group, _park_group_backlog
+ *   `park`: _try_share_limits, _hold_group, _park_blocked_groups
  *   `change`: resume_group, set_group_limits, alter_queue, pause_queue, resume_queue
  *   `lock_limits`: _lock_limits
  *   `unpark`: _wake_postponed_jobs, _unpark_group_jobs
@@ -85,7 +85,7 @@ inline unpark() {
   fi
 }
 
-/* _hold_group and _park_group_backlog */
+/* _hold_group and _park_blocked_groups */
 inline park() {
 #ifdef LIMITS_READ_BEFORE_LOCK
   may_start = lifted;

@@ -119,6 +119,105 @@ begin
 end
 $$;
 
+create or replace function _begin_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  inout write_limit bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _begin_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if not _is_worker_label(worker) then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    write_limit := coalesce(write_limit, _new_write_limit());
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+comment on function _begin_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _run_claim needs to lease the jobs.';
+
 create or replace function _begin_wait(
   job_id bigint,
   name text,
@@ -158,6 +257,23 @@ begin
     insert into job_wait (job_id, name, signals, sleep)
     values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
   end if;
+end
+$$;
+
+create or replace function _budget_is_spent()
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- Until a task has handled a row, all have the same budget.
+  if _budget() -> 'spent_at' is null then
+    return (_budget_left('leases')).n = 0;
+  end if;
+  return exists (
+    select from unnest('{lanes,leases,late,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
 end
 $$;
 
@@ -229,6 +345,478 @@ begin
   end if;
 end
 $$;
+
+create or replace function _choose_candidates(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_in_turn(
+      target, case when together then 1 else n end, linked, limited, write_limit);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_by_run_time(target, n, together, round, limited, write_limit);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain :=
+        _evaluate_dependencies(front.unevaluated[1:1000], write_limit) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_next_in_groups(target, front.groups, write_limit);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _run_claim_rounds should try to lease.';
+
+create or replace function _claim_after_suspects(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  taken integer
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_claims constant integer := 3;
+  target constant queue := _find_queue(queue);
+  threshold integer;
+  more integer;
+begin
+  for i in 1..max_claims loop
+    threshold := _suspect_threshold();
+    exit when threshold is null or taken >= n;
+    -- Another claim could select a second group, and would receive all of max_bytes again.
+    exit when taken > 0 and (together or max_bytes is not null);
+    perform _set_suspect_threshold(null);
+    -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
+    exit when not _postpone_suspects(target.id, n - taken, threshold);
+    -- The first claim has had the call's writes, so this one gets only _write_limit_for its jobs.
+    return query select * from _run_claim(queue, worker, n - taken, visibility_timeout, max_bytes,
+      together, write_limit => 0, continuing => true);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform _set_suspect_threshold(null);
+end
+$$;
+
+create or replace function _claim_from_queues(
+  queues text[],
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  limits integer[],
+  by_group boolean[]
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_locks constant integer := 500;
+  max_other_writes constant integer := 5000;
+  several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  write_limit bigint;
+  last_write bigint;
+  bytes_left bigint;
+  is_pattern boolean;
+  together boolean;
+  names text[];
+  listed text;
+  wanted integer;
+  size integer;
+  taken integer;
+begin
+  -- One claim bounds its own work. Several need a common bound, however many queues there are.
+  if several then
+    perform _set_locks_left(max_locks);
+    write_limit := _new_write_limit();
+    last_write := _job_writes() + max_other_writes;
+  end if;
+  for i in 1..cardinality(queues) loop
+    wanted := least(coalesce(n, 0), limits[i]);
+    continue when wanted <= 0;
+    -- With limits, the first elements must not starve the last. Each then has its own max_bytes,
+    -- which workers rely on, and an equal share of the remaining locks.
+    if max_bytes is not null and (limits is not null or i = 1) then
+      bytes_left := greatest(max_bytes, 0);
+    end if;
+    together := by_group[i] is true;
+    is_pattern := _is_queue_pattern(queues[i]);
+    names := array[queues[i]];
+    if is_pattern then
+      -- A random order is fair on average and needs no state.
+      names := array(
+        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+    end if;
+
+    foreach listed in array names loop
+      exit when wanted = 0 or bytes_left < 0;
+      if several and (_locks_left() <= 0 or _job_writes() > last_write) then
+        -- The queue was not tried, so the consumer must claim again instead of sleeping.
+        perform _record_progress(q.id) from queue q where q.name = listed collate "C" and q.current;
+        continue;
+      end if;
+      size := case when several and limits is not null and not together
+        then _within_lock_share(listed, wanted, cardinality(queues) - i + 1) else wanted end;
+
+      -- Measuring a compressed payload is expensive, so do it only if a later queue gets the rest.
+      if max_bytes is not null and (is_pattern or limits is null and i < cardinality(queues)) then
+        taken := 0;
+        for outcome, ordinal, job_id, token, queue, payload, headers, attempt, max_attempts,
+          priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
+          children
+        in
+          select 'claimed', i::bigint, c.* from _claim_one_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+          ) c
+        loop
+          bytes_left := bytes_left - _payload_bytes(payload, headers);
+          taken := taken + 1;
+          return next;
+        end loop;
+      else
+        return query
+        select 'claimed', i::bigint, c.* from _claim_one_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+        ) c;
+        get diagnostics taken = row_count;
+      end if;
+      n := n - taken;
+      wanted := wanted - taken;
+      last_write := last_write + taken;  -- The leases themselves do not count.
+      exit when together and taken > 0;  -- An element yields one batch.
+    end loop;
+  end loop;
+  if several then
+    perform _set_locks_left(null);
+  end if;
+end
+$$;
+
+create or replace function _claim_one_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  write_limit bigint,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
+  exception when sqlstate 'JQ001' then
+    -- _run_claim raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+comment on function _claim_one_queue is 'Private: calls _run_claim. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+create or replace function _claim_under_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
+
+comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
+
+create or replace function _count_and_hold_groups(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  write_limit bigint,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+  share integer;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _writes_until(write_limit) > 0 then
+      share := greatest(1000 / cardinality(held), 20);
+    else
+      -- A group that started no job is still in its lane, where the next claim finds it. The others
+      -- need a postponed job now.
+      continue when limits_moved_jobs and (key = any (started)) is not true;
+      share := 1;
+    end if;
+    if _hold_group(target, key, share) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
+end
+$$;
+
+comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
@@ -328,6 +916,64 @@ begin
 end
 $$;
 
+create or replace function _delete_queue_rows(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  first_lane constant bigint := _first_lane(queue_id);
+  last_lane constant bigint := _last_lane(queue_id);
+begin
+  delete from lane d where d.ctid = any (array(
+    select x.ctid from lane x
+    where x.id between first_lane and last_lane limit n for update skip locked));
+  delete from group_cursor d where d.ctid = any (array(
+    select x.ctid from group_cursor x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from group_sweep d where d.ctid = any (array(
+    select x.ctid from group_sweep x where x.queue_id = queue_id limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
+    limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between _recovery_cursor_id(first_lane) and _recovery_cursor_id(last_lane)
+    limit n for update skip locked));
+  delete from passed_producer d where d.ctid = any (array(
+    select x.ctid from passed_producer x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from queue_option d where d.ctid = any (array(
+    select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from queue_pause d where d.ctid = any (array(
+    select x.ctid from queue_pause x where x.queue_id = queue_id for update skip locked));
+  delete from custom_lease d where d.ctid = any (array(
+    select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
+  delete from throttle d where d.ctid = any (array(
+    select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_setting d where d.ctid = any (array(
+    select x.ctid from group_setting x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_throttle d where d.ctid = any (array(
+    select x.ctid from group_throttle x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from postponed_job d where d.ctid = any (array(
+    select x.ctid from postponed_job x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from passed_over d where d.ctid = any (array(
+    select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
+end
+$$;
+
 create or replace function _drop_legacy_tables()
 returns void
 language plpgsql
@@ -362,6 +1008,185 @@ end
 $$;
 
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
+create or replace function _evaluate_dependencies(ids bigint[], write_limit bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  free bigint;
+  early bigint;
+  dependent record;
+  allowed constant bigint[] := ids[1:least(_writes_until(write_limit), cardinality(ids))::integer];
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (allowed) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  -- A cancelled job can have many dependents of its own, so the limit is tested after each.
+  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
+    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
+    perform _apply_on_dead(array[dependent.id]);
+    exit when _writes_until(write_limit) = 0;
+  end loop;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at <> 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free + early;
+end
+$$;
+
+comment on function _evaluate_dependencies is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
+      ) x
+      where x.unevaluated
+      limit _writes_until(write_limit));
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_dependencies(candidates, write_limit);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
+comment on function _evaluate_next_in_groups is 'Private: evaluates the dependencies of the next jobs in each group.';
+
+create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  max_reach constant integer := 1000;
+  clock timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+  unparked boolean := false;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  write_limit := _write_limit_for(n, write_limit);
+  loop
+    -- The jobs are in the order of a claim, because the limit may cover only the first.
+    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
+      count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
+        and _last_lane(_evaluate_next_in_lanes.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    if candidates is not null then
+      ready := ready + _evaluate_dependencies(candidates, write_limit);
+    end if;
+    exit when ready >= n or _writes_until(write_limit) = 0;
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
+    else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      write_limit := _write_limit_for(n, write_limit);
+      clock := _now();
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
 
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
@@ -660,6 +1485,57 @@ language sql
 immutable
 return array(select o.name from _known_options() o where o.in_follow_up);
 
+create or replace function _group_may_start(
+  target queue,
+  key text,
+  tail timestamptz,
+  write_limit bigint
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_next_in_groups(target, array[key], write_limit);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+comment on function _group_may_start is 'Private: returns whether a claim could lease a job of a group now.';
+
 create or replace function _has_pending_link_flags()
 returns boolean
 language sql
@@ -805,11 +1681,124 @@ begin
 end
 $$;
 
+create or replace function _is_maintained_by_others(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+begin
+  -- Only this session knows that it has left work, and a new session may claim only once.
+  if _next_maintenance_at(queue_id) <= 0 then
+    return false;
+  end if;
+
+  -- Consumers wake together, and do not see each other's watermarks until they commit. The key of
+  -- the lock changes with each interval, so that an open transaction does not hold the heads back.
+  -- It is negative to differ from the keys of seconds. A claim above READ COMMITTED does no
+  -- maintenance, and must not keep others from it.
+  if _is_read_committed() then
+    if not _try_sweep_lock(queue_id, -floor(clock / _maintenance_interval())) then
+      -- Maintenance stays due in this session, because the other one may roll back.
+      return true;
+    end if;
+  end if;
+
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval()
+        and clock + _maintenance_interval();
+  if not found then
+    return false;
+  end if;
+  perform _set_next_maintenance(queue_id, clock + _maintenance_interval());
+  return true;
+end
+$$;
+
 create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
 return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));
+
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  -- Only the budget of a claim has `statement`.
+  is_claim constant boolean := budget ? 'statement';
+  -- A claim ends a small backlog whole, which a consumer that soon stops would otherwise leave. A
+  -- large one takes many claims in any case, so each ends fewer jobs to stay short.
+  cost constant integer :=
+    case when is_claim and cardinality(ids) >= allowed.n then _cost_of_ending() else 1 end;
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    -- The job that exceeds the budget is included, so that every call makes progress.
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    -- A job's descendants die with it and are charged too.
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      -- A claim leaves a tree with more jobs or bytes than its whole budget to sweep, and then
+      -- measures no further tree.
+      skips_trees := is_claim and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + cost * (1 + cardinality(descendants));
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
 
 create or replace function _known_options()
 returns table (name text, type text, applies_to text[], in_follow_up boolean)
@@ -842,6 +1831,174 @@ as $$
 $$;
 
 comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
+
+create or replace function _lock_recoverable_jobs(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_late integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[],
+  out stopped_at timestamptz,
+  out stopped_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_read constant bigint := n::bigint + _max_expired_run();
+begin
+  with candidates as materialized (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at, j.lease_until
+    from job j
+    where j.lane_id = _lock_recoverable_jobs.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    limit max_read
+  ), below_head as (
+    -- Each kind has its own limit, so that it does not wait for a backlog of the other.
+    select of_kind.*
+    from (values (true, n), (false, n_late)) kind (is_leased, max_jobs)
+    cross join lateral (
+      select locked.*
+      from candidates seen
+      cross join lateral (
+        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.id = seen.id
+          -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+          and j.run_at = seen.run_at
+          and (j.lease_until is null or j.lease_until <= clock)
+        for update of j skip locked
+      ) locked
+      where (seen.lease_until is not null) = kind.is_leased
+        -- Jobs past expires_at are left to _dead_letter_expired.
+        and (seen.expires_at is null or seen.expires_at > clock)
+      limit kind.max_jobs
+    ) of_kind
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as materialized (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  ), last_read as (
+    select seen.run_at, seen.id from candidates seen offset max_read - 1
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed),
+    (select r.run_at from last_read r),
+    (select r.id from last_read r)
+  into retryable, exhausted, late, stopped_at, stopped_id
+  from classified c;
+end
+$$;
+
+comment on function _lock_recoverable_jobs is 'Private: locks the jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
+create or replace function _maintain_for_claim(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+  -- A session's first call in each second sweeps.
+  sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
+  ended_at double precision;
+  lanes_idle boolean;
+  outcome text := 'finished';
+begin
+  -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
+  select count(*) <= 1 + _max_drained_lanes() and not bool_or(
+    (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+        and j.run_at <= to_timestamp(clock)
+      offset 0))
+  into lanes_idle
+  from lane l
+  left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+  if sweep_due or not lanes_idle then
+    outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
+  end if;
+
+  ended_at := date_part('epoch', _now());
+  case outcome
+    when 'sweep locked' then
+      -- Maintenance stays due, because the session that sweeps may roll back.
+      null;
+    when 'head behind' then
+      -- A claim that starts within a run of expired jobs would read the rest of the run.
+      perform _set_next_maintenance(queue_id, -clock);
+      return false;
+    when 'unfinished' then
+      -- A consumer with ready jobs thus spends a fifth of its time on maintenance.
+      perform _set_next_maintenance(
+        queue_id, -(ended_at + least(4 * (ended_at - clock), _max_maintenance_pause())));
+    when 'finished' then
+      -- A single consumer needs time to work between long sweeps.
+      perform _set_next_maintenance(queue_id, _maintenance_interval()
+        + case when ended_at > clock + _maintenance_interval() / 2 then ended_at else clock end);
+  end case;
+  return true;
+end
+$$;
+
+create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+returns boolean
+language sql
+stable
+return width_bucket(date_part('epoch', clock) - abs(_next_maintenance_at(queue_id)),
+  -_max_maintenance_pause(), 0, 1) <> 1;
+
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
+language sql
+stable
+return _next_maintenance_at(queue_id) < 0;
+
+create or replace function _max_maintenance_pause()
+returns double precision
+language sql
+immutable
+return 1::double precision;
+
+comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
 
 create or replace function _missing_schedules(clock timestamptz)
 returns table (name text, application text, refused_at timestamptz)
@@ -899,6 +2056,117 @@ end
 $$;
 
 comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
+create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cursor_id constant bigint := _recovery_cursor_id(lane_id);
+  clock constant timestamptz := _now();
+begin
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid from mark m where m.lane_id = cursor_id for update skip locked));
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  select cursor_id, run_at, job_id, run_at, job_id, clock, clock, false
+  where job_id is not null;
+end
+$$;
+
+comment on function _move_recovery_cursor is 'Private: records the position from which the next sweep of a lane searches for jobs to recover. With a null position, that sweep starts at the tail.';
+
+create or replace function _new_write_limit()
+returns bigint
+language sql
+volatile
+return _job_writes() + 2000;
+
+comment on function _new_write_limit is 'Private: returns the value of _job_writes at which a call that begins to claim now must stop parking, unparking, evaluating or cancelling the jobs in its way.';
+
+create or replace function _next_claim(
+  target queue,
+  out outcome text,
+  out run_at timestamptz,
+  out delay_ms numeric
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  is_pausing boolean;
+  deferred boolean;
+  due timestamptz;
+begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
+  if _maintenance_is_unfinished(target.id) then
+    -- Maintenance pauses only so that due jobs can run. Without any, the pause ends at once.
+    is_pausing := not (_maintenance_is_due(target.id, clock) or target.paused);
+    if is_pausing then
+      select first_due <= clock into is_pausing from _first_due_at(target, clock) first_due;
+    end if;
+    if is_pausing is not true then
+      perform _clear_unfinished_maintenance(target.id);
+      outcome := 'again';
+      delay_ms := 1;
+      return;
+    end if;
+  end if;
+
+  if target.paused then
+    run_at := next_run_at(target.name);
+  else
+    -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+    select first_due, exists (
+      select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+    into run_at, deferred
+    from _first_due_at(target, clock) first_due;
+  end if;
+  outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+
+  -- An empty queue has no delay.
+  if run_at is not null or deferred then
+    due := least(run_at, case when deferred then _now() end);
+    if coalesce(target.max_running, target.rate_limit) is not null then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+      due := least(greatest(due, _limited_until(target)), _next_due(target));
+    end if;
+    delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+    if run_at <= _now() then
+      outcome := 'blocked';
+      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+    end if;
+  end if;
+
+  if _claim_made_progress(target.id) then
+    perform _clear_progress(target.id);
+    if delay_ms <= 0 then
+      outcome := 'again';
+      run_at := null;
+      delay_ms := 1;
+    end if;
+  elsif delay_ms <= 0 then
+    -- A job can be due although the claim was empty, for example while another transaction locks
+    -- it. Another claim at once would be empty too.
+    delay_ms := 50;
+  end if;
+end
+$$;
+
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
 
 create or replace function _notify_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -962,14 +2230,23 @@ begin
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
+    '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
+    '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
+    '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_death_findings()',
     '_early_objects()',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_evaluate_dependencies(bigint[],bigint)',
+    '_evaluate_next_in_groups(queue,text[],bigint)',
+    '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_history_indexes()',
     '_history_partitions()',
     '_index_history(regclass)',
@@ -982,14 +2259,20 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
+    '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_new_write_limit()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_park_backlogs(bigint[],integer)',
+    '_park_blocked_groups(queue,integer,bigint)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -997,18 +2280,24 @@ begin
     '_ready_jobs_go_first(bigint)',
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_discarded_jobs(bigint[])',
+    '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
+    '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
     '_sample_pages(regclass)',
     '_sample_retrying_by_error(bigint[])',
     '_sampling_lock_key(bigint)',
     '_scale_sample(bigint,bigint,bigint)',
+    '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
+    '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
@@ -1016,11 +2305,277 @@ begin
     '_try_advice_lock(bigint)',
     '_with_postponed_side_rows(bigint[])',
     '_without_key(jsonb,text)',
+    '_write_limit_for(integer,bigint)',
     '_writes_left()',
+    '_writes_until(bigint)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
     'stopped_attempt']);
+end
+$$;
+
+create or replace function _park_backlogs(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_batches constant integer := 30;
+  max_per_group constant integer := 10 * least(n, 1000);
+  write_limit constant bigint := _job_writes() + n + greatest(_renewable_rows(n), 0);
+  batches integer := 0;
+  target queue;
+begin
+  for target in
+    select q.*
+    from unnest(queue_ids) i (id)
+    cross join lateral (select * from queue v where v.id = i.id and v.current offset 0) q
+    where n > 0
+      and not q.paused
+      and exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id) and l.ordered
+        offset 0)
+  loop
+    -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
+    while _starts_with_blocked_groups(target) loop
+      exit when not _park_blocked_groups(target, max_per_group, write_limit);
+      batches := batches + 1;
+      if batches = max_batches or _writes_until(write_limit) = 0 then
+        return target.id;
+      end if;
+      -- The next batch then does not read the index entries of this one.
+      perform _advance_heads(target.id);
+    end loop;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _park_backlogs is 'Private: parks the backlogs of blocked groups that hide other jobs in these queues, for sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.';
+
+create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  min_per_group constant integer := 100;
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- The groups share the writes, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_until(write_limit) / cardinality(keys), min_per_group))::integer;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_until(write_limit) = 0;
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    excess := '{}';
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
+comment on function _park_blocked_groups is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within write_limit, and returns whether it parked or unparked any job.';
+
+create or replace function _park_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  dependents bigint[];
+  prerequisites bigint[];
+  items loose_end[];
+begin
+  -- 1. Lock the jobs, and pair each with one live prerequisite. The two arrays are parallel.
+  select array_agg(j.id), array_agg(prerequisite.id) into dependents, prerequisites
+  from (
+    select x.id, x.run_at, x.children
+    from job x
+    where x.id = any (ids)
+      and x.linked
+      -- Only ready and scheduled jobs are parked. A job whose turn is null has no pending
+      -- prerequisites, and a suspended or held job has an infinite run_at.
+      and not _is_parked(x.turn)
+      and x.lease_until is null
+      and x.run_at < 'infinity'
+    order by x.id
+    for update skip locked
+  ) j
+  cross join _is_in_wait(j.id) in_wait
+  cross join lateral (
+    select x.id
+    from link l
+    join job x on x.id = l.on_id
+    where l.job_id = j.id
+      and l.outcome is null
+      -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
+      -- wake it.
+      and not (in_wait and l.child)
+      -- Leave a job in a wait to _evaluate_dependencies if it is unevaluated and not due.
+      -- Otherwise each new child would read the links of all the others.
+      and not (in_wait and j.run_at > clock and j.children is null)
+    -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
+    -- times. This is the order of the index link_of.
+    order by l.job_id, -l.on_id
+    limit 1
+    -- A locked prerequisite may be ending. If all are locked, the job is left for the next claim.
+    for no key update of x skip locked
+  ) prerequisite;
+  if dependents is null then
+    return;
+  end if;
+
+  -- 2. Flag the prerequisites. A flag that another transaction has set is written again, so that a
+  -- deleter with an older snapshot fails instead of missing the parked job.
+  update job j
+  set linked = true,
+    -- A job that has no prerequisites of its own counts as evaluated, and so keeps its position in
+    -- its group.
+    children = case when not exists (select from link l where l.job_id = j.id offset 0)
+      then coalesce(j.children, 0) else j.children end
+  where j.id = any (prerequisites) and (j.linked is null or not _written_by_this_xact(j.xmin));
+
+  -- 3. Park the jobs. Each gives up its group slot, since its prerequisites may be in the same
+  -- group.
+  -- test point: park dependents
+  with parked as (
+    update job j
+    set turn = _turn_parked_dependency(),
+      waits_for = prerequisites[array_position(dependents, j.id)],
+      resume_at = _time_to_resume(j, clock),
+      run_at = 'infinity'
+    where j.id = any (dependents)
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+  )
+  -- 4. Unpark the next job of each group in which an awaited job was parked. _cleanup_item returns
+  -- null for any other job.
+  select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
+  if items is not null then
+    perform _unpark_group_jobs(items);
+  end if;
 end
 $$;
 
@@ -1120,6 +2675,14 @@ begin
   return _unpark_group_jobs(array(select _slot_item(target.id, k.key) from unnest(keys) k (key)));
 end
 $$;
+
+create or replace function _recovery_cursor_id(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id - 9223372036854775807;
+
+comment on function _recovery_cursor_id is 'Private: returns the mark.lane_id of the row that stores where the search of _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.';
 
 create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
 returns table (letter_id bigint, queue text, job_id bigint)
@@ -1239,6 +2802,685 @@ begin
   perform _drop_legacy_tables();
 end
 $$;
+
+create or replace function _retry_unparks(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  keys text[];
+  dependency_records constant bigint := _unpark_deferred_dependents(queue_id, n);
+begin
+  with taken as (
+    delete from passed_over p
+    where p.ctid = any (array(
+      select x.ctid
+      from passed_over x
+      where x.queue_id = _retry_unparks.queue_id and x.job_id is null
+      limit n
+      for update skip locked))
+    returning p.group_key
+  )
+  select array_agg(t.group_key) into keys
+  from taken t
+  where t.group_key is not null;
+  return dependency_records
+    + case when keys is null then 0 else _recheck_groups(queue_id, keys) end;
+end
+$$;
+
+comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+
+create or replace function _run_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  write_limit bigint default null,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _begin_claim(queue, worker, n, visibility_timeout, max_bytes, write_limit);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_under_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  elsif target.has_groups or together then
+    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _run_claim.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _run_claim.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _run_claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _run_claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+comment on function _run_claim is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+create or replace function _run_claim_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _run_claim_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
+
+create or replace function _run_maintenance_steps(
+  queue_id bigint,
+  sweep_due boolean,
+  lanes_idle boolean
+)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_ticks constant integer := 100;
+  head_is_behind boolean;
+  is_sweep_locked boolean := false;
+  unfinished boolean := false;
+  failure text;
+begin
+  if not _failover_is_checked() then
+    perform _handle_failover();
+  end if;
+  -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
+  -- depend on other claims or on sweep.
+  -- test point: maintenance isolation check
+  if not _is_read_committed()
+    -- A lasting failure must not delay every claim.
+    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
+  then
+    return 'finished';
+  end if;
+
+  -- For an idle queue, one query replaces all the steps.
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return 'finished';
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+
+  -- The heads move first, because the sweep scans below them. The first claim after any pause can
+  -- then recover an expired lease.
+  begin
+    head_is_behind := _advance_heads(queue_id);
+    if head_is_behind then
+      return 'head behind';
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+
+  if not sweep_due then
+    sweep_due := exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and _lane_sweep_is_due(m, clock));
+  end if;
+  if sweep_due then
+    is_sweep_locked := not _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)));
+  end if;
+
+  if sweep_due and not is_sweep_locked then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, _claim_budget_rows());
+    exception when others then
+      failure := sqlerrm;
+      -- The failure of another task must not prevent the recovery of leases.
+      begin
+        perform _sweep_lanes(queue_id, _claim_budget_rows());
+      exception when others then
+        -- The warning reports the failure of the batch.
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(max_ticks, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+
+  if failure is not null then
+    perform _record_maintenance_failure(queue_id, clock);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return case
+    when is_sweep_locked then 'sweep locked' when unfinished then 'unfinished' else 'finished' end;
+end
+$$;
+
+create or replace function _scan_by_run_time(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  write_limit bigint,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The later rounds read past the jobs that the claim has not parked. That costs a tenth as much.
+  lookahead constant integer := case when round = 1 then 5000 else 10000 end;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
+  clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_may_start(coalesce(own, target), ready.group_key, tail, write_limit) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
+
+comment on function _scan_by_run_time is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+create or replace function _scan_in_turn(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  write_limit bigint,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_next_in_groups(target, groups, write_limit);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+comment on function _scan_in_turn is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 create or replace function _scan_jobs(
   filter jsonb,
@@ -1686,6 +3928,113 @@ begin
 end
 $$;
 
+create or replace function _starts_with_blocked_groups(target queue)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined_jobs constant integer := 1000;
+  examined_groups constant integer := 100;
+  clock constant timestamptz := _now();
+begin
+  return (
+    select 2 * sum(g.jobs) filter (
+      where case when g.key is not null then _free_slots(target, g.key) <= 0 end) > sum(g.jobs)
+    from (
+      select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
+      from (
+        select due.group_key collate "C" as key
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select j.group_key
+          from job j
+          where j.lane_id = lane.id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and j.run_at <= clock
+            and j.lease_until is null
+          order by j.run_at, j.id
+          limit examined_jobs
+        ) due
+        limit examined_jobs
+      ) first_jobs
+      group by first_jobs.key
+      order by count(*) desc
+      limit examined_groups
+    ) g
+    where g.all_jobs = examined_jobs
+  ) is true;
+end
+$$;
+
+comment on function _starts_with_blocked_groups is 'Private: returns whether a queue has 1,000 due jobs, and most of the first 1,000 belong to groups without a free slot.';
+
+create or replace function _sweep_batch(queue_id bigint, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
+  clock constant timestamptz := _now();
+  max_side_rows constant integer := least(n, 100);
+  target queue;
+  writes bigint;
+begin
+  -- A group's backlog that stalls the head would hide the expired leases behind it.
+  if _head_is_stalled(queue_id, _now()) then
+    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
+    writes := _job_writes();
+    perform _park_blocked_groups(target, 100, write_limit => writes + (_budget_left('parking')).n);
+    perform _spend_budget('parking', _job_writes() - writes);
+  end if;
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- test point: maintenance sweep
+  perform _sweep_queue(queue_id, n);
+
+  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
+  -- passes all deleted rows that a held snapshot can see.
+  if not _side_rows_are_swept(clock) then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', max_side_rows);
+    if _sweep_side_rows(max_side_rows) then
+      return true;
+    end if;
+    perform _record_side_row_sweep(clock);
+  end if;
+
+  -- The unpark of a locked job is deferred again. That task therefore continues only if it has too
+  -- many rows to count, if their number has fallen, or if a few rows had many jobs to unpark.
+  if deferred > n then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
+      return true;
+    end if;
+  elsif deferred between 1 and n - 1 and (_budget_left('unparks')).n = 0 then
+    return true;
+  end if;
+  return _budget_is_spent();
+end
+$$;
+
 create or replace function _sweep_history()
 returns bigint
 language plpgsql
@@ -1736,6 +4085,149 @@ begin
 end
 $$;
 
+create or replace function _sweep_lane(
+  lane_id bigint,
+  n integer,
+  whole boolean,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  n_late constant integer := least(n, (_budget_left('late')).n);
+  bounds mark := _sweep_bounds(lane_id, clock);
+  searched mark;
+  recovery_cursor mark;
+  horizon timestamptz;
+  locked record;
+  failed bigint[];
+  errors text[];
+begin
+  -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
+  -- later statements see all jobs before it.
+  horizon := _producer_horizon(lane_id, bounds.tail);
+  if whole then
+    -- Jobs lie below the tail if they were enqueued after the clock was set back.
+    bounds.tail := '-infinity';
+  end if;
+  -- A backlog of expired or late jobs can be longer than one search. The next search continues
+  -- where that one stopped, so that the leases behind the backlog do not wait for it.
+  searched := bounds;
+  select * into recovery_cursor from _watermark(_recovery_cursor_id(lane_id));
+  if (recovery_cursor.tail, recovery_cursor.tail_id) > (bounds.tail, bounds.tail_id) then
+    searched.tail := recovery_cursor.tail;
+    searched.tail_id := recovery_cursor.tail_id;
+  end if;
+
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
+  -- max_crashes. A `late` job was committed after the head had passed it.
+  locked := _lock_recoverable_jobs(lane_id, searched, n, n_late, n_past_head, clock);
+  if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
+    perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
+  end if;
+  if locked.exhausted is not null then
+    -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
+    -- call, and the jobs beyond it stay as they are.
+    locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
+  end if;
+
+  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  if locked.retryable is not null or locked.exhausted is not null then
+    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    errors := _expiry_errors(failed);
+    perform _record_errors(failed, errors);
+  end if;
+
+  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
+  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
+    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+
+  -- Give the others a run time after the head, and no lease.
+  recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
+  late := coalesce(cardinality(locked.late), 0)::bigint;
+  if recovered + late > 0 then
+    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
+  end if;
+
+  -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
+  -- test point: sweep tail
+  perform _advance_tail(lane_id, bounds, horizon, clock,
+    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
+      or (_budget_left('leases')).n = 0);
+end
+$$;
+
+create or replace function _sweep_lanes(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  -- With defer_maintenance, the session's later claims of this second will not sweep.
+  due_by constant timestamptz := case when _defers_maintenance()
+    then to_timestamp(_sweep_second(date_part('epoch', clock)) + 1 - _maintenance_interval())
+    else clock end;
+  lane bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('late')).n));
+  if late > 0 then
+    perform _spend_budget('late', late);
+  end if;
+  for lane in
+    select l.id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_sweep_lanes.queue_id) and _last_lane(_sweep_lanes.queue_id)
+    ) l
+    left join _watermark(l.id) m on true
+    where whole
+      or _lane_sweep_is_due(m, due_by)
+      -- The watermark does not show leases past the head.
+      or cardinality(_expired_leases_past_head(
+        l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
+    order by l.id desc
+  loop
+    n := least(n, (_budget_left('leases')).n);
+    exit when n = 0;
+    swept := _sweep_lane(lane, n, whole);
+    -- _jobs_within_budget has already charged the exhausted jobs.
+    perform _spend_budget('leases', swept.recovered), _spend_budget('late', swept.late);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+  end loop;
+  if recovered + late > 0 then
+    perform _notify_if_idle(queue_id);
+  end if;
+end
+$$;
+
 create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
@@ -1769,6 +4261,83 @@ begin
     perform _unpark_group_jobs(array[_slot_item(target.id, key)]);
   end if;
   perform _notify_if_idle(target.id);
+end
+$$;
+
+create or replace function _write_limit_for(n integer, write_limit bigint)
+returns bigint
+language sql
+volatile
+return greatest(write_limit, _job_writes() + 2::bigint * n + 100);
+
+comment on function _write_limit_for is 'Private: returns write_limit, raised if necessary so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+create or replace function _writes_until(write_limit bigint)
+returns bigint
+language sql
+volatile
+return greatest(0, write_limit - _job_writes());
+
+comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
+
+create or replace function claim(
+  queue text,
+  worker text,
+  n integer default 1,
+  visibility_timeout interval default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _run_claim(queue, worker, n, visibility_timeout);
+end
+$$;
+
+comment on function claim is $comment$
+Leases up to `n` ready jobs of a queue and returns them.
+
+Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
+select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
+`lease_until`.
+
+Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
+an empty claim, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, such as the host name and process id. One label gets only a few
+    of the jobs whose leases keep expiring, and the claim postpones the others.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, at least 1 ms. Null selects each job's own. No lease
+    lasts beyond the `max_run_time` of the job or its queue.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups or limits.
+
+Example:
+  select job_id, token, attempt, payload
+  from pgq_sql.claim(queue => 'emails', worker => 'worker-2', n => 10);
+  -- 2 | 1 | 1 | {"to": "bob@example.com"}
+$comment$;
+
+create or replace function claim_group(
+  queue text,
+  worker text,
+  n integer default 10,
+  visibility_timeout interval default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -1983,6 +4552,30 @@ begin
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
   where s.name = target.name and not s.paused;
   return found;
+end
+$$;
+
+create or replace function pop(queue text, n integer default 1)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  taken claimed_job;
+  job_ids bigint[] := array[]::bigint[];
+  tokens bigint[] := array[]::bigint[];
+begin
+  -- The lease is fixed, because the queue's own could expire during this call.
+  for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
+    job_ids := job_ids || taken.job_id;
+    tokens := tokens || taken.token;
+    return next taken;
+  end loop;
+  if cardinality(job_ids) > 0 then
+    perform ack_many(job_ids, tokens);
+  end if;
 end
 $$;
 
@@ -2375,7 +4968,7 @@ begin
     if has_one_queue and (n > 0 or max_bytes is null) then
       return query
       select 'claimed', 1::bigint, c.*
-      from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+      from _run_claim(queues[1], worker, n, visibility_timeout, max_bytes) c;
     else
       perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
       return query select * from _claim_from_queues(
@@ -2424,6 +5017,7 @@ set jit = off
 as $$
 declare
   selected record;
+  parking_stopped_in bigint;
   swept record;
   expired bigint;
   repaired bigint;
@@ -2438,6 +5032,8 @@ begin
   perform _record_sweep();
 
   selected := _select_queues_to_sweep(n);
+  -- Parking comes first, so that claims can still do the other tasks while it runs.
+  parking_stopped_in := _park_backlogs(selected.ids, n);
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
@@ -2451,8 +5047,8 @@ begin
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
 
-  queues_left := _advance_sweep_cursor(
-    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  queues_left := _advance_sweep_cursor(selected.ids, selected.ends_pass, selected.earlier_work_left,
+    coalesce(swept.first_at_limit, parking_stopped_in));
   -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
   unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
     or (_budget_left('history')).bytes <= 0;
@@ -2470,22 +5066,261 @@ begin
 end
 $$;
 
+comment on function sweep is $comment$
+Runs maintenance on every queue.
+
+Returns a count for each of these tasks. Later versions may add tasks.
+
+* `recovered`: jobs that were requeued because their lease expired.
+* `exhausted`: jobs that were dead-lettered because the lease of their last attempt expired.
+* `late`: jobs that were requeued because they were committed below the watermark.
+* `expired`: jobs that were dead-lettered because they were past `expires_at`.
+* `purged`: dead jobs past `keep_dead`, and dedup keys past their window.
+* `stranded`: jobs that were unparked after a missed wake-up, or dead-lettered because their parent
+  is dead.
+* `dropped`: jobs of a dropped queue that were dead-lettered.
+* `fired`: jobs that schedules created.
+* `history`: days of history past `keep_done` that were removed.
+
+If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
+that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
+of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
+
+Arguments:
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
+    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
+    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
+    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
+    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.sweep(n => 1000);
+$comment$;
+
+create or replace function sweep_queue(queue text, n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id constant bigint := (_find_queue(queue)).id;
+  parking_is_left boolean;
+  expired bigint;
+  swept record;
+  fired record;
+begin
+  perform _begin_sweep('sweep_queue', n);
+  parking_is_left := _park_backlogs(array[target_id], n) is not null;
+  swept := _sweep_whole_queue(target_id, n);
+  expired := _expire_in_queue(target_id, n, whole => true);
+  fired := _fire_due_schedules(n, target_id);
+  return query values
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
+    ('fired', fired.enqueued);
+  return query
+  select 'unfinished', n::bigint
+  where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
+end
+$$;
+
+create or replace function wait_for_children(
+  job_id bigint,
+  token bigint,
+  name text default 'wait for children 1',
+  out outcome text,
+  out children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  saved jsonb;
+  total bigint;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  -- The lock waits for the transactions that are adding children.
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  -- An earlier run may have saved the number as a step. The job then does not wait for the children
+  -- that it added after that call.
+  select s.value into saved from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
+    raise exception 'the name belongs to another step or wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  children := saved::bigint;
+
+  if not _has_unmet_deps(job_id, held.on_dead) then
+    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
+    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
+    total := (select count(*) from link l where l.job_id = job_id and l.child);
+    update job j
+    set children = total, turn = case when j.group_key is not null then j.turn end
+    where j.id = job_id and total > 0 and j.children is distinct from total;
+    children := coalesce(children, total);
+    select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
+    from save_step(job_id, token, name, to_jsonb(children)) s;
+  elsif children is not null and not exists (
+    select
+    from (
+      select l.outcome from link l where l.job_id = job_id and l.child order by l.on_id
+      limit children) c
+    where c.outcome is null)
+  then
+    -- The children that the saved number covers have ended, so the others do not delay this call.
+    outcome := 'ended';
+  else
+    -- Park the job by reinserting its row, and refund the attempt.
+    delete from job j where j.id = job_id;
+    held.attempt := held.attempt - 1;
+    perform _reinsert_parents(array[held]);
+    children := null;
+    outcome := 'waiting';
+  end if;
+end
+$$;
+
+comment on table group_throttle is 'Usage of group rates. Written by claims.';
+
+comment on table throttle is
+  'Usage of queue limits. A claim appends a row and deletes the previous one.';
+
+comment on column mark.lane_id is
+  'Id of the lane, or a negative id for the cursor of a sweep.';
+
+comment on function _choose_for_round is null;
+
+comment on function _claim_in_rounds is null;
+
+comment on function _claim_jobs is null;
+
+comment on function _claim_listed_queue is null;
+
+comment on function _claim_within_limits is null;
+
 comment on function _deferred_link_flags is null;
 
 comment on function _empty_legacy_tables is null;
 
+comment on function _enforce_group_limits is null;
+
+comment on function _evaluate_deps is null;
+
+comment on function _evaluate_group_heads is null;
+
+comment on function _evaluate_lane_heads is null;
+
 comment on function _expired_legacy_tables is null;
+
+comment on function _group_can_start is null;
 
 comment on function _limits_lock_key_0003 is null;
 
+comment on function _lock_jobs_to_recover is null;
+
+comment on function _open_write_budget is null;
+
 comment on function _option_keys is null;
+
+comment on function _park_group_backlog is null;
+
+comment on function _pause_sweeps is null;
+
+comment on function _prepare_claim is null;
+
+comment on function _ready_jobs_go_first is null;
+
+comment on function _record_unfinished_maintenance is null;
+
+comment on function _reserve_writes is null;
+
+comment on function _scan_in_order is null;
+
+comment on function _scan_round_robin is null;
+
+comment on function _set_write_limit is null;
+
+comment on function _sweep_pause_end is null;
+
+comment on function _writes_left is null;
+
+drop function _choose_for_round;
+
+drop function _claim_in_rounds;
+
+drop function _claim_jobs;
+
+drop function _claim_listed_queue;
+
+drop function _claim_within_limits;
 
 drop function _deferred_link_flags;
 
 drop function _empty_legacy_tables;
 
+drop function _enforce_group_limits;
+
+drop function _evaluate_deps;
+
+drop function _evaluate_group_heads;
+
+drop function _evaluate_lane_heads;
+
 drop function _expired_legacy_tables;
+
+drop function _group_can_start;
 
 drop function _limits_lock_key_0003;
 
+drop function _lock_jobs_to_recover;
+
+drop function _open_write_budget;
+
 drop function _option_keys;
+
+drop function _park_group_backlog;
+
+drop function _pause_sweeps;
+
+drop function _prepare_claim;
+
+drop function _ready_jobs_go_first;
+
+drop function _record_unfinished_maintenance;
+
+drop function _reserve_writes;
+
+drop function _scan_in_order;
+
+drop function _scan_round_robin;
+
+drop function _set_write_limit;
+
+drop function _sweep_pause_end;
+
+drop function _writes_left;

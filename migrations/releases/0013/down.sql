@@ -2,7 +2,8 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {mark, comment}, {throttle, comment}, {group_throttle, comment}}');
 end $$;
 
 -- At the next downgrade.

@@ -5,7 +5,8 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {done_job_legacy, exclusive}}');
+    {done_job_legacy, exclusive}, {mark, comment}, {throttle, comment},
+    {group_throttle, comment}}');
 end $$;
 
 -- After the definitions.

@@ -1,8 +1,8 @@
 -- _claim_after_suspects: continues a claim of n jobs that took only `taken`, because
 -- _release_suspects released the others.
 --
--- Locks:  as _postpone_suspects and _claim_jobs.
--- Raises: as _claim_jobs.
+-- Locks:  as _postpone_suspects and _run_claim.
+-- Raises: as _run_claim.
 create or replace function _claim_after_suspects(
   queue text,
   worker text,
@@ -31,8 +31,9 @@ begin
     perform _set_suspect_threshold(null);
     -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
     exit when not _postpone_suspects(target.id, n - taken, threshold);
-    return query select * from _claim_jobs(
-      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    -- The first claim has had the call's writes, so this one gets only _write_limit_for its jobs.
+    return query select * from _run_claim(queue, worker, n - taken, visibility_timeout, max_bytes,
+      together, write_limit => 0, continuing => true);
     get diagnostics more = row_count;
     taken := taken + more;
   end loop;

@@ -1,10 +1,10 @@
 -- _claim_from_queues: claims up to n jobs from a list of queue names and patterns. The arguments
 -- and rows are those of settle_and_claim.
 --
--- Locks:  as _claim_jobs. No further claim starts once the claims have taken max_locks group and
+-- Locks:  as _run_claim. No further claim starts once the claims have taken max_locks group and
 --         limit locks, or have written max_other_writes jobs besides those that they return.
--- Raises: as _claim_listed_queue.
--- Notes:  The claims share the write budget, and the budget of their maintenance.
+-- Raises: as _claim_one_queue.
+-- Notes:  The claims share one write limit, and the budget of their maintenance.
 create or replace function _claim_from_queues(
   queues text[],
   worker text,
@@ -42,6 +42,7 @@ declare
   max_locks constant integer := 500;
   max_other_writes constant integer := 5000;
   several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  write_limit bigint;
   last_write bigint;
   bytes_left bigint;
   is_pattern boolean;
@@ -54,7 +55,8 @@ declare
 begin
   -- One claim bounds its own work. Several need a common bound, however many queues there are.
   if several then
-    perform _set_locks_left(max_locks), _open_write_budget();
+    perform _set_locks_left(max_locks);
+    write_limit := _new_write_limit();
     last_write := _job_writes() + max_other_writes;
   end if;
   for i in 1..cardinality(queues) loop
@@ -91,8 +93,9 @@ begin
           priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
           children
         in
-          select 'claimed', i::bigint, c.* from _claim_listed_queue(
-            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+          select 'claimed', i::bigint, c.* from _claim_one_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+          ) c
         loop
           bytes_left := bytes_left - _payload_bytes(payload, headers);
           taken := taken + 1;
@@ -100,8 +103,9 @@ begin
         end loop;
       else
         return query
-        select 'claimed', i::bigint, c.* from _claim_listed_queue(
-          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        select 'claimed', i::bigint, c.* from _claim_one_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+        ) c;
         get diagnostics taken = row_count;
       end if;
       n := n - taken;

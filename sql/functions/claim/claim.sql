@@ -1,8 +1,8 @@
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  as _claim_jobs.
--- Raises: as _claim_jobs.
--- Notes:  Read _claim_jobs next. It has the stages of a claim and the leasing statement, which
+-- Locks:  as _run_claim.
+-- Raises: as _run_claim.
+-- Notes:  Read _run_claim next. It has the stages of a claim and the leasing statement, which
 --         claim_group, pop and settle_and_claim use with further arguments.
 create or replace function claim(
   queue text,
@@ -17,7 +17,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
+  return query select * from _run_claim(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -25,8 +25,9 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. Each claim increases the job's `token` and `attempt`.
-Settle each job with its `job_id` and `token` before `lease_until`.
+select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
+`lease_until`.
 
 Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
 an empty claim, sleep only for the time that `claim_delay_ms` returns.

@@ -18,7 +18,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
+  return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 

@@ -16,7 +16,7 @@ declare
   tokens bigint[] := array[]::bigint[];
 begin
   -- The lease is fixed, because the queue's own could expire during this call.
-  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
+  for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;

@@ -5,7 +5,7 @@
 -- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
---         and so on. `states` has the limits of all the groups, for _enforce_group_limits.
+--         and so on. `states` has the limits of all the groups, for _count_and_hold_groups.
 create or replace function _next_within_limits(
   target queue,
   groups text[],

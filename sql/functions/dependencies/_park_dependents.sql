@@ -47,8 +47,8 @@ begin
       -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
       -- wake it.
       and not (in_wait and l.child)
-      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
-      -- new child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_dependencies if it is unevaluated and not due.
+      -- Otherwise each new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.

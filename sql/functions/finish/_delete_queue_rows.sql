@@ -33,6 +33,10 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between _recovery_cursor_id(first_lane) and _recovery_cursor_id(last_lane)
+    limit n for update skip locked));
   delete from passed_producer d where d.ctid = any (array(
     select x.ctid from passed_producer x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));

@@ -1,5 +1,6 @@
--- _retry_unparks: retries up to n unparks recorded in passed_over. It returns the number of
--- dependency records processed plus the number of group jobs unparked.
+-- _retry_unparks: retries up to n unparks of dependents and n of groups, as recorded in
+-- passed_over. It returns the number of dependency records processed plus the number of group jobs
+-- unparked.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
 --         _recheck_groups.
@@ -25,7 +26,7 @@ begin
       select x.ctid
       from passed_over x
       where x.queue_id = _retry_unparks.queue_id and x.job_id is null
-      limit n - dependency_records
+      limit n
       for update skip locked))
     returning p.group_key
   )

@@ -3,7 +3,7 @@
 -- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
 -- Raises: nothing.
 -- Notes:  Parks the first n queued jobs, the first n unparked ones, and the slot holders in excess.
---         The caller must ensure that something will unpark them (_park_group_backlog).
+--         The caller must ensure that something will unpark them (_park_blocked_groups).
 create or replace function _park_group_jobs(
   target queue,
   key text,

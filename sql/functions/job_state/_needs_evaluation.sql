@@ -2,7 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
+-- Notes:  The arguments are columns of job. _evaluate_dependencies sets children once the job may
+--         run.
 create or replace function _needs_evaluation(linked boolean, children bigint)
 returns boolean
 language sql

@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner settings are those of _claim_jobs.
+-- Notes:  The planner settings are those of _run_claim.
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql

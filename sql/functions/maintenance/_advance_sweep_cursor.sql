@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The arguments are results of _select_queues_to_sweep and _sweep_queues.
+-- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
 create or replace function _advance_sweep_cursor(
   visited bigint[],
   ends_pass boolean,

@@ -1,4 +1,4 @@
--- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false. Maintenance stays due.
+-- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false, and maintenance due.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -16,7 +16,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
 begin
   -- Only this session knows that it has left work, and a new session may claim only once.
-  if _next_maintenance_at(queue_id) = 0 then
+  if _next_maintenance_at(queue_id) <= 0 then
     return false;
   end if;
 

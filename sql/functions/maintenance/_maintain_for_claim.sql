@@ -19,7 +19,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
   -- A session's first call in each second sweeps.
   sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
-  next_at double precision := clock + _maintenance_interval();
+  ended_at double precision;
   lanes_idle boolean;
   outcome text := 'finished';
 begin
@@ -40,19 +40,24 @@ begin
     outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
   end if;
 
-  if outcome = 'sweep locked' then
-    -- Maintenance stays due, because the session that sweeps may roll back.
-    return true;
-  elsif outcome <> 'finished' then
-    perform _record_unfinished_maintenance(queue_id);
-    -- A claim that starts within a run of expired jobs would read the rest of the run.
-    return outcome <> 'head behind';
-  end if;
-  -- A single consumer needs time to work between long sweeps.
-  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
-    next_at := date_part('epoch', _now()) + _maintenance_interval();
-  end if;
-  perform _set_next_maintenance(queue_id, next_at);
+  ended_at := date_part('epoch', _now());
+  case outcome
+    when 'sweep locked' then
+      -- Maintenance stays due, because the session that sweeps may roll back.
+      null;
+    when 'head behind' then
+      -- A claim that starts within a run of expired jobs would read the rest of the run.
+      perform _set_next_maintenance(queue_id, -clock);
+      return false;
+    when 'unfinished' then
+      -- A consumer with ready jobs thus spends a fifth of its time on maintenance.
+      perform _set_next_maintenance(
+        queue_id, -(ended_at + least(4 * (ended_at - clock), _max_maintenance_pause())));
+    when 'finished' then
+      -- A single consumer needs time to work between long sweeps.
+      perform _set_next_maintenance(queue_id, _maintenance_interval()
+        + case when ended_at > clock + _maintenance_interval() / 2 then ended_at else clock end);
+  end case;
   return true;
 end
 $$;

@@ -6,4 +6,4 @@ create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
 language sql
 stable
-return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+return _next_maintenance_at(queue_id) < 0;

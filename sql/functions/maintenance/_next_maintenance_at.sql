@@ -1,5 +1,5 @@
--- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
--- returns 0 before the first time and while work is left.
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
+-- time is negated while work is left, and is 0 before the first maintenance.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -25,7 +25,6 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
-  catching_up_seconds constant integer := 5;
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -65,9 +64,6 @@ begin
     failure := sqlerrm;
   end;
 
-  if _ready_jobs_go_first(queue_id) then
-    return 'unfinished';
-  end if;
   if not sweep_due then
     sweep_due := exists (
       select
@@ -82,11 +78,6 @@ begin
 
   if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
-    -- A first sweep handles a small backlog whole, which a consumer that soon stops would otherwise
-    -- leave. Those that continue it follow each other, so they end fewer jobs to stay short.
-    if _sweep_pause_end(queue_id) > extract(epoch from clock) - catching_up_seconds then
-      perform _set_budget(_budget() || '{"catching_up": true}');
-    end if;
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then
@@ -106,9 +97,6 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
-    if unfinished then
-      perform _pause_sweeps(queue_id, took => _now() - clock);
-    end if;
   end if;
 
   if failure is not null then

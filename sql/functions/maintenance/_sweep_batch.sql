@@ -1,6 +1,6 @@
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
--- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
+-- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
 -- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -18,11 +18,14 @@ declare
   clock constant timestamptz := _now();
   max_side_rows constant integer := least(n, 100);
   target queue;
+  writes bigint;
 begin
   -- A group's backlog that stalls the head would hide the expired leases behind it.
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
-    perform _park_group_backlog(target, 100);
+    writes := _job_writes();
+    perform _park_blocked_groups(target, 100, write_limit => writes + (_budget_left('parking')).n);
+    perform _spend_budget('parking', _job_writes() - writes);
   end if;
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep

@@ -1,6 +1,7 @@
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
+-- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _dead_letter_jobs,
+--         _requeue_swept_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -24,7 +25,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  n_late constant integer := least(n, (_budget_left('late')).n);
   bounds mark := _sweep_bounds(lane_id, clock);
+  searched mark;
+  recovery_cursor mark;
   horizon timestamptz;
   locked record;
   failed bigint[];
@@ -37,10 +41,21 @@ begin
     -- Jobs lie below the tail if they were enqueued after the clock was set back.
     bounds.tail := '-infinity';
   end if;
+  -- A backlog of expired or late jobs can be longer than one search. The next search continues
+  -- where that one stopped, so that the leases behind the backlog do not wait for it.
+  searched := bounds;
+  select * into recovery_cursor from _watermark(_recovery_cursor_id(lane_id));
+  if (recovery_cursor.tail, recovery_cursor.tail_id) > (bounds.tail, bounds.tail_id) then
+    searched.tail := recovery_cursor.tail;
+    searched.tail_id := recovery_cursor.tail_id;
+  end if;
 
   -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
   -- max_crashes. A `late` job was committed after the head had passed it.
-  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  locked := _lock_recoverable_jobs(lane_id, searched, n, n_late, n_past_head, clock);
+  if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
+    perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
@@ -68,6 +83,7 @@ begin
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
+      or (_budget_left('leases')).n = 0);
 end
 $$;

@@ -32,9 +32,9 @@ declare
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('late')).n));
   if late > 0 then
-    perform _spend_budget('leases', late);
+    perform _spend_budget('late', late);
   end if;
   for lane in
     select l.id
@@ -54,7 +54,7 @@ begin
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
     -- _jobs_within_budget has already charged the exhausted jobs.
-    perform _spend_budget('leases', swept.recovered + swept.late);
+    perform _spend_budget('leases', swept.recovered), _spend_budget('late', swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;

@@ -19,6 +19,7 @@ set jit = off
 as $$
 declare
   selected record;
+  parking_stopped_in bigint;
   swept record;
   expired bigint;
   repaired bigint;
@@ -33,6 +34,8 @@ begin
   perform _record_sweep();
 
   selected := _select_queues_to_sweep(n);
+  -- Parking comes first, so that claims can still do the other tasks while it runs.
+  parking_stopped_in := _park_backlogs(selected.ids, n);
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
@@ -46,8 +49,8 @@ begin
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
 
-  queues_left := _advance_sweep_cursor(
-    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  queues_left := _advance_sweep_cursor(selected.ids, selected.ends_pass, selected.earlier_work_left,
+    coalesce(swept.first_at_limit, parking_stopped_in));
   -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
   unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
     or (_budget_left('history')).bytes <= 0;
@@ -82,15 +85,15 @@ Returns a count for each of these tasks. Later versions may add tasks.
 * `history`: days of history past `keep_done` that were removed.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
-that case, call the function again. A sweep also samples the backlogs for `queue_series`, and
-records its start for `reserve_sweep`.
+that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
+of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
 
 Arguments:
   n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
     which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
     call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The size of a task's rows in the whole call is limited to `n` times
-    64 KiB, but at least 2 MiB.
+    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
+    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
 
 Errors: 22023; 25001 above READ COMMITTED.
 

@@ -15,11 +15,13 @@ set jit = off
 as $$
 declare
   target_id constant bigint := (_find_queue(queue)).id;
+  parking_is_left boolean;
   expired bigint;
   swept record;
   fired record;
 begin
   perform _begin_sweep('sweep_queue', n);
+  parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);
   expired := _expire_in_queue(target_id, n, whole => true);
   fired := _fire_due_schedules(n, target_id);
@@ -28,7 +30,8 @@ begin
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
     ('fired', fired.enqueued);
   return query
-  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
+  select 'unfinished', n::bigint
+  where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
 end
 $$;
 

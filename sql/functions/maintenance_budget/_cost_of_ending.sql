@@ -1,5 +1,5 @@
--- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write budget,
--- and to that of its maintenance while it catches up.
+-- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write limit,
+-- and to the budget of its maintenance during a backlog.
 --
 -- Locks:  none.
 -- Raises: nothing.

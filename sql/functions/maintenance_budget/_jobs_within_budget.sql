@@ -20,7 +20,10 @@ declare
   allowed constant record := _budget_left(task);
   -- Only the budget of a claim has `statement`.
   is_claim constant boolean := budget ? 'statement';
-  cost constant integer := case when budget ? 'catching_up' then _cost_of_ending() else 1 end;
+  -- A claim ends a small backlog whole, which a consumer that soon stops would otherwise leave. A
+  -- large one takes many claims in any case, so each ends fewer jobs to stay short.
+  cost constant integer :=
+    case when is_claim and cardinality(ids) >= allowed.n then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;

@@ -48,7 +48,7 @@ begin
 
   if not _has_unmet_deps(job_id, held.on_dead) then
     -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
+    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
     update job j
     set children = total, turn = case when j.group_key is not null then j.turn end

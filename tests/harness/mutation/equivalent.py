@@ -3,7 +3,7 @@
 # ruff: noqa: E501
 
 EQUIVALENT = {
-    "_lock_jobs_to_recover/comparison/l.attempt > _crashes_until_isolated()": "only saves a lookup",
+    "_lock_recoverable_jobs/comparison/l.attempt > _crashes_until_isolated()": "only saves a lookup",
     "_advance_tail/clock/_now() + greatest(interval '1 second', 20 * (_now() - clock))": (
         "changes only when the next sweep is due"
     ),
@@ -24,8 +24,8 @@ EQUIVALENT = {
     "_apply_import/clock/_now() (after select _imported_id(r.job_id), r.failed_at,)": (
         "due for a sweep either way"
     ),
-    "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",
-    "_apply_on_dead/wait/skip locked": "_evaluate_deps has locked the rows",
+    "_apply_on_dead/lock/for update skip locked": "_evaluate_dependencies has locked the rows",
+    "_apply_on_dead/wait/skip locked": "_evaluate_dependencies has locked the rows",
     "_backlogged_groups/comparison/g.ready > target.group_limit": "examines an extra group",
     "_backlogged_groups/comparison/h.run_at > clock": "examines an extra group",
     "_backlogged_groups/fence/h.lease_until is not null": "examines an extra group",
@@ -50,14 +50,14 @@ EQUIVALENT = {
     "_has_late_jobs/comparison/(j.run_at, j.id) < (m.head, m.head_id)": (
         "_first_due_at also finds the job at the head"
     ),
-    "_claim_in_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
+    "_run_claim_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
-    "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
-    "_evaluate_deps/fence/j.lease_until is null (after < 'infinity' and)": (
+    "_evaluate_dependencies/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
+    "_evaluate_dependencies/fence/j.lease_until is null (after < 'infinity' and)": (
         "a running job whose children have ended gets the same values after its release"
     ),
-    "_evaluate_deps/lock/for update skip locked": (
+    "_evaluate_dependencies/lock/for update skip locked": (
         "the claim also locks the job, and a new child resets its evaluation"
     ),
     "_expire_in_queue/comparison/(j.run_at, j.id) < (coalesce(m.head, 'infinity'), coalesce(m.head_id, 9223372036854775807))": (
@@ -69,7 +69,7 @@ EQUIVALENT = {
     "_expired_leases_past_head/comparison/(j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
         "the watermark first advances past a running job at the head"
     ),
-    "_expired_leases_past_head/fence/x.lease_until <= clock": "_lock_jobs_to_recover repeats the check",
+    "_expired_leases_past_head/fence/x.lease_until <= clock": "_lock_recoverable_jobs repeats the check",
     "_explain_limits/fence/j.lease_until is not null": "the count checks each lease again",
     "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) <= clock": (
         "falls back to _next_in_groups"
@@ -82,12 +82,12 @@ EQUIVALENT = {
     "_free_slots/comparison/j.run_at >= _queue_tail(target.id, clock)": (
         "unparks extra jobs, but claims enforce the limit"
     ),
-    "_group_can_start/clock/_now()": "the next round finds a job that became due meanwhile",
-    "_group_can_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
+    "_group_may_start/clock/_now()": "the next round finds a job that became due meanwhile",
+    "_group_may_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
     "_group_limits/comparison/u.total >= l.rate_limit (after not null or)": (
         "both branches return 0 at the boundary"
     ),
-    "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
+    "_head_is_stalled/fence/j.lease_until is null": "_park_blocked_groups repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_interface/grant/_now": "_now only returns the time",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
@@ -119,9 +119,9 @@ EQUIVALENT = {
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
-    "_choose_for_round/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
-    "_choose_for_round/comparison/target.group_limit > 1": "the candidates are already in that order",
-    "_prepare_claim/clock/_pause_end(id) > _now()": "affects only a pause that ends during the claim",
+    "_choose_candidates/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
+    "_choose_candidates/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_begin_claim/clock/_pause_end(id) > _now()": "affects only a pause that ends during the claim",
     "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_starts_with_expired_job/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (

@@ -44,7 +44,7 @@ TOKEN = re.compile(r"\w+|<=|>=|<>|:=|=>|::|->>?|<<|>>|[^\s\w]")
 
 LOCK = r"for (?:no key update|update|key share|share)(?: of \w+)?"
 LOCKS = re.compile(
-    rf"lock|{LOCK}|_register_producer|_maintain_for_claim|_evaluate_group_heads"
+    rf"lock|{LOCK}|_register_producer|_maintain_for_claim|_evaluate_next_in_groups"
     r"|_unpark_group_jobs|_lock_queue_table|_settle_before_claim"
 )
 """Code that may take locks. The clock must be read again after it."""

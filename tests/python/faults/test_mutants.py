@@ -19,11 +19,11 @@ KILLERS = {
         "races/test_interleavings_trees.py::test_a_tree_that_is_being_cancelled_starts_no_more_work"
         "[job_id from claim('q', 'w')-4-2-6]"
     ),
-    "_lock_jobs_to_recover/fence/j.lease_until <= clock"
+    "_lock_recoverable_jobs/fence/j.lease_until <= clock"
     " (after bounds.head_id, n_past_head)) and)": (
         "races/test_order_races.py::test_sweep_keeps_a_lease_renewed_after_its_snapshot"
     ),
-    "_choose_for_round/clock/_now() (after if; clock :=)": (
+    "_choose_candidates/clock/_now() (after if; clock :=)": (
         "races/test_order_races.py::test_lease_starts_after_the_claim_has_its_locks[unchanged]"
     ),
     "promote/comparison/j.run_at < 'infinity'": (

@@ -29,7 +29,7 @@ CLAIM_FAULTS = {
     "the plain claim ignores leases": ("plain", ignore_leases),
     "dependencies are not evaluated": (
         "dependencies and run limit",
-        redefine("_evaluate_deps", "return 0;"),
+        redefine("_evaluate_dependencies", "return 0;"),
     ),
     "max_run_time is ignored": (
         "dependencies and run limit",

@@ -8,8 +8,9 @@ from support.schema.injection import BLOCK, blocked_call, inject, insert_at
 
 LOCK_GROUP = """select pg_advisory_xact_lock(
     pgq_sql._group_lock_key((pgq_sql._find_queue('q')).id, 'g1'))"""
-PARK = "select pgq_sql._park_group_backlog(pgq_sql._find_queue('q'), 1000)"
-CAN_START = "select _group_can_start(_find_queue('q'), 'g1', '-infinity')"
+PARK = """select pgq_sql._park_blocked_groups(
+    pgq_sql._find_queue('q'), 1000, pgq_sql._new_write_limit())"""
+CAN_START = "select _group_may_start(_find_queue('q'), 'g1', '-infinity', _new_write_limit())"
 
 
 @pytest.fixture

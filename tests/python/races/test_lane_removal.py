@@ -127,7 +127,7 @@ def test_claim_sees_a_slot_holder_in_a_lane_added_during_the_claim(conn, connect
         insert into pgq_sql.mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
         values (pgq_sql._lane_id(1), now(), 0, now(), 0, now(), now(), false)""")
     scalar(conn, GROUPED, 0)
-    inject(conn, wrap("_scan_in_order", before=BLOCK))
+    inject(conn, wrap("_scan_by_run_time", before=BLOCK))
     with blocked_call(conn, connect(), "select count(*) from pgq_sql.claim('q', 'w')") as late:
         producer.commit()
         assert scalar(conn, "select job_id from pgq_sql.claim('q', 'w')") == holder

@@ -43,7 +43,7 @@ def test_the_answer_needs_no_claim(sessions, jobs, answer):
         with loser.transaction(force_rollback=True):
             inject(loser, redefine("_lost_race", "return null;"))
             assert claim(loser) == answer
-        inject(loser, redefine("_claim_jobs", "raise exception 'the claim has run';"))
+        inject(loser, redefine("_run_claim", "raise exception 'the claim has run';"))
         assert claim(loser) == answer
 
 

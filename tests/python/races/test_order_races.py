@@ -73,7 +73,9 @@ def test_older_job_commits_while_a_claim_is_open(queue, connect, locks):
 def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     """The claim evaluates a group with a clock value read under the group's lock."""
     inject(
-        queue, wrap("_scan_in_order", before=BLOCK), redefine("_maintain_for_claim", "return true;")
+        queue,
+        wrap("_scan_by_run_time", before=BLOCK),
+        redefine("_maintain_for_claim", "return true;"),
     )
     first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
     scalar(queue, "select pgq_sql.suspend(%s)", first)
@@ -82,7 +84,7 @@ def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     assert claim.end() == first
 
 
-BLOCK_AFTER_SCAN = wrap("_scan_in_order", after=BLOCK)
+BLOCK_AFTER_SCAN = wrap("_scan_by_run_time", after=BLOCK)
 
 
 @pytest.mark.parametrize("reads", [True, False], ids=["unchanged", "with a stale clock"])

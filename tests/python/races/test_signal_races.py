@@ -227,7 +227,7 @@ def test_a_stalled_claim_does_not_cancel_a_running_parent_whose_child_died(worke
     worker.execute("select create_queue('c')")
     worker.execute("select enqueue('q', depends_on => '{1}', on_dead => 'cancel')")
     worker.execute("select ack(1, 1)")
-    inject(worker, NO_SWEEP, wrap("_evaluate_deps", before=BLOCK))
+    inject(worker, NO_SWEEP, wrap("_evaluate_dependencies", before=BLOCK))
     with blocked_call(worker, session(), "select count(*) from claim('q', 'w')") as call:
         assert claim(worker) == [2]
         for step in ("enqueue('c', parent_id => 2)", "claim('c', 'w')", "dead_letter(3, 1)"):
@@ -239,7 +239,7 @@ def test_a_stalled_claim_does_not_cancel_a_running_parent_whose_child_died(worke
 def test_a_stalled_claim_does_not_make_a_running_parent_run_again(worker, session):
     worker.execute("select create_queue('c'), enqueue('q', depends_on => '{1}')")
     worker.execute("select ack(1, 1)")
-    inject(worker, NO_SWEEP, wrap("_evaluate_deps", before=BLOCK))
+    inject(worker, NO_SWEEP, wrap("_evaluate_dependencies", before=BLOCK))
     with blocked_call(worker, session(), "select count(*) from claim('q', 'w')") as call:
         assert claim(worker) == [2]
         worker.execute("""select wait_for_any(2, 1, 'go', '{go}', options => '{"release": false}'),

@@ -27,7 +27,8 @@ def claim_at(conn, seconds):
 
 def start_job(conn):
     conn.execute("select enqueue('q')")
-    assert claim_at(conn, 0) == (1, True)
+    # Maintenance is due again by then, and gives the new lane its first watermark.
+    assert claim_at(conn, 0.1) == (1, True)
 
 
 def test_an_open_claim_keeps_others_from_writing_for_one_interval(sessions):

@@ -52,7 +52,7 @@ VIOLATIONS = [
         "alter function _watermark security definer",
         "_watermark: search_path is None",
     ),
-    (jit_with_disabled_plans, "alter function _claim_jobs reset jit", "_claim_jobs does not set"),
+    (jit_with_disabled_plans, "alter function _run_claim reset jit", "_run_claim does not set"),
     (open_to_public, BAD_FUNCTION, "function sample: EXECUTE"),
     (open_to_public, "grant usage on schema pgq_sql to public", "schema pgq_sql: USAGE"),
     (open_to_public, "grant select on jobs to public", "relation jobs: SELECT"),

@@ -125,33 +125,34 @@ def test_a_consumer_does_not_sleep_before_the_last_deferred_dependent(db):
 
 @pytest.fixture
 def expired(db):
-    """2,000 jobs have expired and 24 have not. One claim has swept from second 10 to 10.1."""
+    """1,400 jobs have expired and 24 have not. One claim has swept from second 10 to 10.1."""
     inject(db, SWEEPS_TAKE_100_MS)
-    db.execute(jobs("expires_in => '1 s'", n=2000))
+    db.execute(jobs("expires_in => '1 s'", n=1400))
     db.execute(jobs(n=24))
     db.execute(clock(10))
     assert len(claim(db)) == 8
-    assert scalar(db, DEAD) == 1000
+    assert scalar(db, DEAD) == 250
     return db
 
 
 def test_a_sweep_pauses_for_four_times_its_duration_while_jobs_are_ready(expired):
     expired.execute(clock(10.49))
-    assert (len(claim(expired)), scalar(expired, DEAD)) == (8, 1000)
-    expired.execute(clock(10.5))
-    assert (len(claim(expired)), scalar(expired, DEAD)) == (8, 1250)
+    assert scalar(expired, "select claim_delay_ms('q')") > 1
+    assert (len(claim(expired)), scalar(expired, DEAD)) == (8, 250)
+    expired.execute(clock(10.51))
+    assert (len(claim(expired)), scalar(expired, DEAD)) == (8, 500)
 
 
 def test_a_sweep_continues_at_once_when_no_job_is_ready(expired):
     assert len(claim(expired, "claim('q', 'w', 16, '1 day')")) == 16
     assert scalar(expired, "select claim_delay_ms('q')") == 1
-    assert (claim(expired), scalar(expired, DEAD)) == ([], 1250)
+    assert (claim(expired), scalar(expired, DEAD)) == ([], 500)
 
 
 def test_a_sweep_continues_at_once_in_a_paused_queue(expired):
     expired.execute("select pause_queue('q')")
-    assert (claim(expired), scalar(expired, DEAD)) == ([], 1250)
     assert scalar(expired, "select claim_delay_ms('q')") == 1
+    assert (claim(expired), scalar(expired, DEAD)) == ([], 500)
 
 
 def test_a_consumer_at_a_limit_does_not_spin_during_the_pause(expired):
@@ -163,10 +164,11 @@ def test_a_consumer_at_a_limit_does_not_spin_during_the_pause(expired):
 def test_a_clock_that_is_set_back_ends_the_pause(expired):
     expired.execute(clock(9))
     claim(expired)
-    assert scalar(expired, DEAD) == 1250
+    assert scalar(expired, DEAD) == 500
 
 
-def test_a_sweep_long_after_the_last_one_has_the_whole_budget(expired):
-    expired.execute(clock(20))
-    claim(expired)
-    assert scalar(expired, DEAD) == 2000
+def test_a_sweep_ends_a_backlog_whole_that_fits_its_budget(expired):
+    for seconds, dead in (20, 500), (30, 1400):
+        expired.execute(clock(seconds))
+        claim(expired)
+        assert scalar(expired, DEAD) == dead

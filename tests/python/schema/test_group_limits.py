@@ -283,7 +283,7 @@ def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_grou
     add(q, "a", 200)
     q.execute("select retry(job_id, token, delay => '1 hour') from claim('q', 'w', 200)")
     add(q, "a")
-    can_start = "select _group_can_start(_find_queue('q'), 'a', '-infinity')"
+    can_start = "select _group_may_start(_find_queue('q'), 'a', '-infinity', _new_write_limit())"
     # The first call marks the entries of old row versions as dead.
     assert scalar(q, can_start)
     with q.transaction():

@@ -652,7 +652,7 @@ def test_claims_skip_finished_jobs(admin, connect):
 @pytest.mark.slow
 def test_detects_missing_planner_settings(admin):
     functions = {"claim", "ack_many", "heartbeat_many"}
-    for function in ("_claim_jobs", "ack_many", "heartbeat_many"):
+    for function in ("_run_claim", "ack_many", "heartbeat_many"):
         for setting in ("plan_cache_mode", "enable_seqscan", "enable_bitmapscan"):
             admin.execute(f"alter function pgq_sql.{function} reset {setting}")
 

@@ -23,7 +23,7 @@ ACCEPTED = {
     ("_lock_dead_members", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_oldest_dead_jobs", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_dead_trees", "routine is marked as VOLATILE, should be STABLE"),
-    ("_lock_jobs_to_recover", "routine is marked as VOLATILE, should be STABLE"),
+    ("_lock_recoverable_jobs", "routine is marked as VOLATILE, should be STABLE"),
     # The checker does not follow the fields of such a variable.
     ("_resolve_key", 'composite OUT variable "replaced" is not single argument'),
     # Their loops exit only through RETURN.

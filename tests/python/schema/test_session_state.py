@@ -10,7 +10,7 @@ from support.schema.schema_lint import SCHEMA
 # The fields that these functions read have the same types in every source.
 ACCEPTED = {
     ("_advance_heads", "first_ready has several sources"),
-    ("_choose_for_round", "front has several sources"),
+    ("_choose_candidates", "front has several sources"),
 }
 
 DEFINITIONS = """

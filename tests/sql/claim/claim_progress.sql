@@ -82,7 +82,7 @@ select pg_temp.take('backlog', 1), pg_temp.take('backlog', 1), pg_temp.put_group
 select is(claim_delay_ms('backlog'), 1, 'parking a backlog counts as progress');
 
 select create_queue('expired');
-select count(*) from enqueue_many('expired', array_fill('1'::jsonb, '{1100}'), expires_in => '1 s');
+select count(*) from enqueue_many('expired', array_fill('1'::jsonb, '{300}'), expires_in => '1 s');
 select set_config('test.ahead', '10 s', true);
 select is(pg_temp.take('expired') || claim_delay_ms('expired'), '1', 'so does unfinished maintenance');
 select isnt(pg_temp.consume('expired'), 'spins', 'until it is finished');

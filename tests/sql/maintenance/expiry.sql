@@ -31,16 +31,16 @@ select pg_temp.later('0.2 s'), pg_temp.take('q');
 select is((select max(seq) from mark), :last::bigint, 'an idle claim writes no watermark');
 select resume_queue('q'), pg_temp.later('1 hour');
 select is(pg_temp.take('q'), 'new', 'a claim finds the job behind the expired ones');
-select is((select count(*) from jobs where payload = '"old"'), 400::bigint,
-  'the claim dead-letters 1000 jobs');
+select is((select count(*) from jobs where payload = '"old"'), 1150::bigint,
+  'the claim dead-letters 250 jobs');
 select is(
   (select count(*)
    from job j
    cross join lateral (select * from mark m where m.lane_id = j.lane_id order by m.seq desc limit 1) m
    where (j.run_at, j.id) >= (m.head, m.head_id) and j.expires_at is not null),
   0::bigint, 'the watermark passes the remaining expired jobs');
-select pg_temp.later('0.1 s'), pg_temp.take('q');
-select pg_temp.later('0.1 s'), pg_temp.take('q');
+select claim_delay_ms('q'), pg_temp.take('q');
+select claim_delay_ms('q'), pg_temp.take('q');
 select is((select count(*) from jobs where payload = '"old"'), 0::bigint,
   'the next claims dead-letter the rest immediately');
 select is((select count(*) from dead_jobs where reason = 'expired'), 1400::bigint,

@@ -19,7 +19,7 @@ select cmp_ok(_next_maintenance_at((_find_queue('q')).id), '>=',
   date_part('epoch', current_setting('test.maintained_at')::timestamptz) + 0.05,
   'the pause before the next maintenance starts at the end of a long one');
 
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
 returns void language sql as $$
   select pg_sleep(0.001);
   select set_config('test.evaluated_at', _now()::text, true);

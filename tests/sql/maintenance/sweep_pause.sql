@@ -30,6 +30,7 @@ select is(pg_temp.take('q', 1), 'a', 'the claim that sweeps returns a job');
 select is(pg_temp.dead(), 10::bigint, 'its sweep leaves work');
 select is(pg_temp.take('q', 1), 'b', 'the next claim returns the other job');
 select is(pg_temp.dead(), 10::bigint, 'and does not sweep');
+select claim_delay_ms('q');
 select pg_temp.take();
 select is(pg_temp.dead(), 0::bigint, 'without a ready job, the sweep continues at once');
 

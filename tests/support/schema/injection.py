@@ -23,7 +23,10 @@ BLOCK = "perform pg_advisory_xact_lock(7) where current_setting('test.blocked', 
 """The statement at which a `blocked_call` waits."""
 
 _FUNCTIONS = """
-select proname as name, pronargs as inputs, proargnames[pronargs + 1:] as outputs,
+select proname as name, pronargs as inputs,
+  array(
+    select a.name from unnest(proargnames, proargmodes) a (name, mode) where a.mode <> 'i'
+  ) as outputs,
   pg_get_functiondef(oid) as definition,
   pg_get_function_arguments(oid) as arguments,
   pg_get_function_result(oid) as result,

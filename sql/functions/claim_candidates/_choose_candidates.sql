@@ -1,22 +1,23 @@
--- _choose_for_round: selects the jobs that one round of _claim_in_rounds should try to lease.
+-- _choose_candidates: selects the jobs that one round of _run_claim_rounds should try to lease.
 --
--- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
+-- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.
 -- Raises: nothing.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
---         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
+--         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made
 --         further jobs claimable.
 --         If a group of the queue may be paused or have a rate or limits of its own, `states` has
 --         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
---         The caller must then call _enforce_group_limits.
-create or replace function _choose_for_round(
+--         The caller must then call _count_and_hold_groups.
+create or replace function _choose_candidates(
   target queue,
   n integer,
   max_bytes bigint,
   linked boolean,
   together boolean,
   round integer,
+  write_limit bigint,
   inout use_round_robin boolean,
   out free bigint[],
   out candidates tid[],
@@ -51,7 +52,8 @@ begin
   -- claim_group to the next round, which scans in order.
   if use_round_robin or round = 1 and 'group_order' = any (features) then
     use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    front := _scan_in_turn(
+      target, case when together then 1 else n end, linked, limited, write_limit);
     free := '{}';
     candidates := front.candidates;
     grouped := candidates;
@@ -62,17 +64,18 @@ begin
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
+    front := _scan_by_run_time(target, n, together, round, limited, write_limit);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
     jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+      jobs_may_remain :=
+        _evaluate_dependencies(front.unevaluated[1:1000], write_limit) > 0 or jobs_may_remain;
     end if;
     if linked then
-      perform _evaluate_group_heads(target, front.groups);
+      perform _evaluate_next_in_groups(target, front.groups, write_limit);
     end if;
     -- test point: grouped claim clock
     clock := _now();

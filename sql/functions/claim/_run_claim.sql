@@ -1,19 +1,21 @@
--- _claim_jobs: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
+-- _run_claim: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
 --
--- Locks:  as _prepare_claim; the claimed rows (SKIP LOCKED); as _claim_within_limits,
---         _claim_in_rounds, _release_suspects and _claim_after_suspects.
--- Raises: as _prepare_claim and _claim_in_rounds.
+-- Locks:  as _begin_claim; the claimed rows (SKIP LOCKED); as _claim_under_limits,
+--         _run_claim_rounds, _release_suspects and _claim_after_suspects.
+-- Raises: as _begin_claim and _run_claim_rounds.
 -- Notes:  `max_bytes` is as in settle_and_claim.
 --         `together` takes the jobs from one group, for claim_group.
+--         `write_limit` is the _new_write_limit of a call that makes several claims.
 --         `popping` exempts pop, which holds no job, from max_run_time and the limit on suspects.
 --         `continuing` marks the further claims of stage 3.
-create or replace function _claim_jobs(
+create or replace function _run_claim(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
   max_bytes bigint default null,
   together boolean default false,
+  write_limit bigint default null,
   popping boolean default false,
   continuing boolean default false
 )
@@ -32,18 +34,20 @@ declare
   taken integer;
 begin
   -- 1. Check the arguments, and read and maintain the queue.
-  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  target := _begin_claim(queue, worker, n, visibility_timeout, max_bytes, write_limit);
   if target.max_jobs is null then
     return;
   end if;
 
   -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
   if target.has_limits then
-    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+    return query select * from _claim_under_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
   elsif target.has_groups or together then
-    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
   else
     clock := _now();
     -- test point: claim update
@@ -53,13 +57,13 @@ begin
       update job j
       set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
-        worker = _claim_jobs.worker,
+        worker = _run_claim.worker,
         lease_until = least(
           clock + coalesce(
             -- The start of an attempt is computed from lease_until and the job's timeout. So a
             -- caller's own timeout is recorded: once, or for each job if it is a day or more.
             (select _note_custom_lease(
-              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+              target.custom_timeout, target.id, _run_claim.worker, clock)),
             _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
             _job_timeout(j, target.version, target.default_timeout)),
           -- No lease outlasts max_run_time.
@@ -90,7 +94,7 @@ begin
           for update skip locked
         ) ready
         limit target.max_jobs))
-      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+      returning j.id, j.token, _run_claim.queue, j.payload, j.headers, j.attempt,
         coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
           else (select q.max_attempts from queue q where q.version = j.settings) end),
         _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
@@ -99,7 +103,7 @@ begin
     select * from claimed c
     -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
     where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
-      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+      select _release_suspects(array(select a.id from claimed a), _run_claim.worker))::bigint[])
     order by c.priority desc, c.run_at, c.id;
   end if;
 

@@ -1,6 +1,6 @@
--- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
--- It handles up to n jobs per group, within the write budget, and returns whether it parked or
--- unparked any job.
+-- _park_blocked_groups: parks the due jobs of groups without a free slot, so that claims skip them.
+-- It handles up to n jobs per group, within write_limit, and returns whether it parked or unparked
+-- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
 --         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
@@ -21,7 +21,7 @@
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
-create or replace function _park_group_backlog(target queue, n integer)
+create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
 returns boolean
 language plpgsql
 volatile
@@ -57,9 +57,9 @@ begin
   if keys is null then
     return false;
   end if;
-  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
+  -- The groups share the writes, so that the front of the lane is cleared first. A smaller share
   -- would spend most of the time on the steps that precede the parking.
-  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
+  n := least(n, greatest(_writes_until(write_limit) / cardinality(keys), min_per_group))::integer;
   -- test point: park backlog lock
   changing := not _try_share_limits(target.id);
   select * into target from queue q where q.id = target.id and q.current;
@@ -72,7 +72,7 @@ begin
     cross join lateral _group_limits(target, g.key, clock) l
   loop
     -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
-    exit when changed and _writes_left() = 0;
+    exit when changed and _writes_until(write_limit) = 0;
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
     if held then

@@ -1,12 +1,12 @@
--- _claim_in_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
--- queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.
+-- _run_claim_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
+-- queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _choose_for_round, _enforce_group_limits,
---         _park_group_backlog and _release_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _count_and_hold_groups,
+--         _park_blocked_groups and _release_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
 --         rounds.
-create or replace function _claim_in_rounds(
+create or replace function _run_claim_rounds(
   queue text,
   worker text,
   n integer,
@@ -14,7 +14,8 @@ create or replace function _claim_in_rounds(
   max_bytes bigint,
   together boolean,
   popping boolean,
-  has_side_rows boolean
+  has_side_rows boolean,
+  write_limit bigint
 )
 returns setof claimed_job
 language plpgsql
@@ -44,18 +45,18 @@ begin
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
-  perform _reserve_writes(n);
+  write_limit := _write_limit_for(n, write_limit);
 
   for round in 1..max_rounds loop
-    -- Once the write budget is spent, one more round scans further instead of parking. The next
-    -- claim continues. Round robin needs no budget, because it passes a backlog.
-    is_last_round := round > 1 and _writes_left() = 0;
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
 
     -- 1. Select candidates and lock their groups.
-    chosen := _choose_for_round(
-      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
 
-    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -66,12 +67,12 @@ begin
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_in_rounds.worker,
+        worker = _run_claim_rounds.worker,
         lease_until = least(
           chosen.clock + coalesce(
-            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
-              _claim_in_rounds.worker, chosen.clock)),
-            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
             _job_timeout(j, target.version, target.visibility_timeout)),
           _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
@@ -102,7 +103,7 @@ begin
         j.parent_id, j.children
     )
     select
-      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -115,9 +116,14 @@ begin
     -- One suspect affects all rows, because the later jobs of its group are released with it.
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
     get diagnostics taken = row_count;
 
     -- 3. Apply the pauses and rates of the groups, if the queue has any.
@@ -128,7 +134,8 @@ begin
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
       if applied.limits_moved_jobs then
         chosen.reached_target := false;
         chosen.jobs_may_remain := true;
@@ -145,9 +152,9 @@ begin
     exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
     if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
     then
-      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
     end if;
 
     -- 5. Repeat if another scan may find the missing jobs.

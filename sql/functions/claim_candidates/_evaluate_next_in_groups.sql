@@ -1,11 +1,11 @@
--- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
+-- _evaluate_next_in_groups: evaluates the dependencies of the next jobs in each group.
 --
--- Locks:  as _evaluate_deps.
+-- Locks:  as _evaluate_dependencies.
 -- Raises: nothing.
 -- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
---         repeats up to ten times while it makes progress and the write budget lasts. Locked
---         jobs stay unevaluated.
-create or replace function _evaluate_group_heads(target queue, groups text[])
+--         repeats up to ten times while it makes progress within write_limit. Locked jobs stay
+--         unevaluated.
+create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
 returns void
 language plpgsql
 volatile
@@ -41,9 +41,9 @@ begin
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated
-      limit _writes_left());
+      limit _writes_until(write_limit));
     exit when candidates in ('{}', evaluated);
-    perform _evaluate_deps(candidates);
+    perform _evaluate_dependencies(candidates, write_limit);
     evaluated := candidates;
   end loop;
 end

@@ -1,11 +1,16 @@
--- _group_can_start: returns whether a claim could lease a job of a group now.
+-- _group_may_start: returns whether a claim could lease a job of a group now.
 --
--- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
+-- Locks:  as _evaluate_next_in_groups. It tries the group lock and one job row, and releases both.
 -- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
 --         another claim would take the group for blocked.
-create or replace function _group_can_start(target queue, key text, tail timestamptz)
+create or replace function _group_may_start(
+  target queue,
+  key text,
+  tail timestamptz,
+  write_limit bigint
+)
 returns boolean
 language plpgsql
 volatile
@@ -34,7 +39,7 @@ begin
   then
     return false;
   end if;
-  perform _evaluate_group_heads(target, array[key]);
+  perform _evaluate_next_in_groups(target, array[key], write_limit);
   begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();

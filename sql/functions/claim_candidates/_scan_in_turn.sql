@@ -1,19 +1,20 @@
--- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
+-- _scan_in_turn: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
---         locks; as _rotate_groups and _evaluate_group_heads.
+--         locks; as _rotate_groups and _evaluate_next_in_groups.
 -- Raises: nothing.
--- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
---         as in _next_within_limits. For each lane, highest priority first:
+-- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_by_run_time, and `states`
+--         is as in _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
 --            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _scan_round_robin(
+create or replace function _scan_in_turn(
   target queue,
   n integer,
   linked boolean,
   limited boolean,
+  write_limit bigint,
   out candidates tid[],
   out states group_state[],
   out skipped_jobs integer,
@@ -93,7 +94,7 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, groups);
+        perform _evaluate_next_in_groups(target, groups, write_limit);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);

@@ -1,14 +1,14 @@
--- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
--- The others are parked, or cancelled or held according to on_dead.
+-- _evaluate_dependencies: evaluates the prerequisites of jobs of one queue and returns how many
+-- may run. The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
 -- Raises: nothing.
--- Notes:  It evaluates the first jobs, as far as the write budget allows.
+-- Notes:  It evaluates the first jobs, as far as write_limit allows.
 --         A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.
 --         A job in a wait may run before its children have ended. Their number is then stored as 0,
 --         so that the handler does not take them for finished; see _requeue_parents.
-create or replace function _evaluate_deps(ids bigint[])
+create or replace function _evaluate_dependencies(ids bigint[], write_limit bigint)
 returns bigint
 language plpgsql
 volatile
@@ -25,17 +25,17 @@ declare
   free bigint;
   early bigint;
   dependent record;
-  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
+  allowed constant bigint[] := ids[1:least(_writes_until(write_limit), cardinality(ids))::integer];
   locked constant bigint[] := array(
-    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
+    select j.id from job j where j.id = any (allowed) order by j.id for update skip locked);
   queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
 begin
   perform _park_dependents(locked);
-  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
+  -- A cancelled job can have many dependents of its own, so the limit is tested after each.
   for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
     continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
     perform _apply_on_dead(array[dependent.id]);
-    exit when _writes_left() = 0;
+    exit when _writes_until(write_limit) = 0;
   end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,

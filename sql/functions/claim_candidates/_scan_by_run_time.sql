@@ -1,19 +1,20 @@
--- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_by_run_time: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
---         in all, held until the transaction ends; as _group_can_start.
+--         in all, held until the transaction ends; as _group_may_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of
 --         jobs or groups. `together` is set for claim_group.
 --         If the queue has group limits (`limited`), a group's share is at most its `cap`.
-create or replace function _scan_in_order(
+create or replace function _scan_by_run_time(
   target queue,
   n integer,
   together boolean,
   round integer,
   limited boolean,
+  write_limit bigint,
   out free bigint[],
   out groups text[],
   out shares integer[],
@@ -30,8 +31,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
-  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
+  -- The later rounds read past the jobs that the claim has not parked. That costs a tenth as much.
+  lookahead constant integer := case when round = 1 then 5000 else 10000 end;
   lookahead_if_held constant integer := 1000;
   stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
@@ -115,7 +116,7 @@ begin
       -- A widened scan meets many groups, so it locks only those that can start a job.
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+        if not _group_may_start(coalesce(own, target), ready.group_key, tail, write_limit) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;

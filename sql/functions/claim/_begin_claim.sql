@@ -1,18 +1,19 @@
--- _prepare_claim: checks the arguments of a claim, maintains its queue, and returns what
--- _claim_jobs needs to lease the jobs.
+-- _begin_claim: checks the arguments of a claim, maintains its queue, and returns what
+-- _run_claim needs to lease the jobs.
 --
--- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_lane_heads.
+-- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_next_in_lanes.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout.
 -- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
 --         visibility_timeout. The other results describe the queue. The planner settings are those
---         of _claim_jobs.
-create or replace function _prepare_claim(
+--         of _run_claim.
+create or replace function _begin_claim(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
   max_bytes bigint,
+  inout write_limit bigint,
   out max_jobs integer,
   out custom_timeout interval,
   out id bigint,
@@ -42,7 +43,7 @@ begin
           and (l.ordered or _lane_has_side_rows(l)))
     into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
     from queue q
-    where q.name = _prepare_claim.queue collate "C" and q.current;
+    where q.name = _begin_claim.queue collate "C" and q.current;
     exit when found;
     -- test point: claim missing queue
     perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
@@ -60,12 +61,6 @@ begin
         hint = 'Use the host name and process id, for example.';
   end if;
 
-  -- Only groups and dependencies need the write budget. A call that claims from several queues has
-  -- _locks_left, and has opened one budget for all.
-  if must_read_lanes then
-    perform _open_write_budget() where _locks_left() is null;
-  end if;
-
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
     -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
@@ -81,12 +76,13 @@ begin
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
   if must_read_lanes then
+    write_limit := coalesce(write_limit, _new_write_limit());
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
-    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
     -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
     if has_side_rows then
       -- Even a call that claims nothing applies on_dead to the first jobs.
-      perform _evaluate_lane_heads(id, greatest(n, 0));
+      perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
       max_run_time := _queue_run_limit(id);
     end if;
   end if;

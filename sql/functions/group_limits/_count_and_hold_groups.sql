@@ -1,4 +1,4 @@
--- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
+-- _count_and_hold_groups: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
@@ -13,11 +13,12 @@
 --         A group whose only slot was just taken needs neither step 2 nor step 3.
 --         `limits_moved_jobs` means that step 2 or 3 changed a job, so another round may find more.
 --         `backlog_hides_groups` means that a held group has more due jobs than this call parked.
-create or replace function _enforce_group_limits(
+create or replace function _count_and_hold_groups(
   target queue,
   states group_state[],
   started text[],
   clock timestamptz,
+  write_limit bigint,
   out limits_moved_jobs boolean,
   out backlog_hides_groups boolean
 )
@@ -75,7 +76,7 @@ begin
       then _free_slots(target, g.key) > 0 end;
   end if;
   foreach key in array coalesce(held, '{}') loop
-    if _writes_left() > 0 then
+    if _writes_until(write_limit) > 0 then
       share := greatest(1000 / cardinality(held), 20);
     else
       -- A group that started no job is still in its lane, where the next claim finds it. The others

@@ -1,8 +1,8 @@
--- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
+-- _evaluate_next_in_lanes: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
--- Locks:  as _evaluate_deps and _unpark_for_claim.
+-- Locks:  as _evaluate_dependencies and _unpark_for_claim.
 -- Raises: nothing.
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
 returns void
 language plpgsql
 volatile
@@ -25,17 +25,17 @@ begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
   end if;
-  perform _reserve_writes(n);
+  write_limit := _write_limit_for(n, write_limit);
   loop
-    -- The jobs are in the order of a claim, because the budget may cover only the first.
+    -- The jobs are in the order of a claim, because the limit may cover only the first.
     select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
       count(*) filter (where not r.unevaluated)
     into candidates, ready
     from (
       select distinct l.id
       from lane l
-      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
-        and _last_lane(_evaluate_lane_heads.queue_id)
+      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
+        and _last_lane(_evaluate_next_in_lanes.queue_id)
     ) lane
     left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
@@ -52,9 +52,9 @@ begin
       limit reach
     ) r;
     if candidates is not null then
-      ready := ready + _evaluate_deps(candidates);
+      ready := ready + _evaluate_dependencies(candidates, write_limit);
     end if;
-    exit when ready >= n or _writes_left() = 0;
+    exit when ready >= n or _writes_until(write_limit) = 0;
     if candidates is not null and reach < max_reach then
       -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
       -- make the worker sleep.
@@ -64,7 +64,7 @@ begin
       -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
-      perform _reserve_writes(n);
+      write_limit := _write_limit_for(n, write_limit);
       clock := _now();
     end if;
   end loop;

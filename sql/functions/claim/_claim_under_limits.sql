@@ -1,9 +1,9 @@
--- _claim_within_limits: claims as many of n jobs as max_running and rate_limit allow.
+-- _claim_under_limits: claims as many of n jobs as max_running and rate_limit allow.
 --
--- Locks:  as _lock_limit_usage and _claim_in_rounds.
--- Raises: as _claim_in_rounds.
--- Notes:  The arguments are those of _claim_in_rounds.
-create or replace function _claim_within_limits(
+-- Locks:  as _lock_limit_usage and _run_claim_rounds.
+-- Raises: as _run_claim_rounds.
+-- Notes:  The arguments are those of _run_claim_rounds.
+create or replace function _claim_under_limits(
   queue text,
   worker text,
   n integer,
@@ -11,7 +11,8 @@ create or replace function _claim_within_limits(
   max_bytes bigint,
   together boolean,
   popping boolean,
-  has_side_rows boolean
+  has_side_rows boolean,
+  write_limit bigint
 )
 returns setof claimed_job
 language plpgsql
@@ -49,8 +50,8 @@ begin
   end if;
   return query
   with claimed as materialized (
-    select * from _claim_in_rounds(
-      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit)
   ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
