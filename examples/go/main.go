@@ -149,6 +149,11 @@ func waitBegin(session *sql.Conn, listener *pq.Listener) {
 	}
 }
 
+// claimDelay returns the time to sleep after an empty claim.
+func claimDelay(session *sql.Conn, maxMs int64) time.Duration {
+	return milliseconds(value[int64](session, "select pgq_sql.claim_delay_ms($1, $2)", queue, maxMs))
+}
+
 // waitAdvice returns a poll interval while notifications slow down the producers' commits, or else 0.
 func waitAdvice(session *sql.Conn) (pollMs int64, ends time.Time) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
@@ -228,13 +233,13 @@ func main() {
 			case len(jobs) > 0:
 				continue
 			case advisedMs > 0:
-				due = time.After(milliseconds(advisedMs))
+				due = time.After(claimDelay(session, advisedMs))
 			case !idle:
 				waitBegin(session, listener)
 				idle = true
 				continue // claim again: a job committed before wait_begin sent no notification
 			default:
-				due = time.After(milliseconds(value[int64](session, "select pgq_sql.claim_delay_ms($1, $2)", queue, pollMs)))
+				due = time.After(claimDelay(session, pollMs))
 			}
 		}
 		select {

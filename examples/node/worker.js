@@ -122,6 +122,8 @@ async function updateAdvice() {
   advice = { pollMs: row.poll_ms, ends: performance.now() + row.valid_ms };
 }
 
+const claimDelay = (maxMs) => value(session, "select pgq_sql.claim_delay_ms($1, $2)", QUEUE, maxMs);
+
 await Promise.all([session.connect(), listener.connect()]);
 listener.on("notification", () => {
   notified = true;
@@ -151,13 +153,12 @@ while (!stopping) {
   } else if (advice.pollMs) {
     if (idle) await value(session, "select pgq_sql.wait_end($1)", QUEUE);
     idle = false;
-    await sleep(advice.pollMs);
+    await sleep(await claimDelay(advice.pollMs));
   } else if (!idle) {
     await waitBegin();
     idle = true; // claim again: a job committed before wait_begin sent no notification
   } else {
-    const delay = await value(session, "select pgq_sql.claim_delay_ms($1, $2)", QUEUE, POLL_MS);
-    const timer = setTimeout(wake, delay);
+    const timer = setTimeout(wake, await claimDelay(POLL_MS));
     await woken;
     clearTimeout(timer);
   }

@@ -118,7 +118,7 @@ def consume(session: psycopg.Connection[Any]) -> None:
         elif advised_ms:  # notifications are slowing down the producers' commits, so poll
             if idle:
                 client.wait_end(QUEUE, conn=session)
-            idle, delay_ms = False, advised_ms
+            idle, delay_ms = False, client.claim_delay_ms(QUEUE, advised_ms, conn=session)
         elif not idle:
             wait_begin(session)
             idle = True  # claim again: a job committed before wait_begin sent no notification

@@ -15,7 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
 from support.install.programs import require
-from support.install.releases import tree, versions
+from support.install.releases import MAIN, tree, versions
 from support.postgres.servers import ROOT, wait_until
 from support.postgres.sql import scalar
 from support.schema.injection import inject, redefine, wrap
@@ -147,7 +147,7 @@ def test_rate_limit(receipts, conn):
     conn.execute("select alter_queue('receipts', rate_limit => 1, rate_interval => '400 ms')")
     conn.execute("create sequence claims")
     counted = "perform nextval('claims'); return query select * from ORIGINAL;"
-    inject(conn, redefine("_claim_within_limits", counted))
+    inject(conn, redefine("_claim_under_limits", counted))
     jobs = [receipts.enqueue(order) for order in range(3)]
     receipts.start(poll_ms=FOREVER * 1000)
     receipts.wait_done(jobs[-1])
@@ -217,6 +217,17 @@ def test_a_consumer_of_a_paused_queue_follows_the_advice(receipts, conn):
     # The first notifications can precede the consumer's LISTEN.
     receipts.wait("select _no_idle_consumer(id) from queue, enqueue('receipts')")
     assert set(receipts.states()) == {("ready", 0)}
+
+
+def test_claim_delay_ms_shortens_an_advised_pause(receipts, conn, admin, request):
+    if not request.node.callspec.id.endswith(MAIN):
+        pytest.skip("the previous release's programs sleep for the whole pause")
+    inject(conn, redefine("wait_advice", f"return query select {FOREVER * 1000}, 1000;"))
+    receipts.start()
+    receipts.wait_asleep(admin)
+    query = "select max(job_id) from enqueue_many('receipts', %s, delays => '{0 s, 1 s}')"
+    delayed = receipts.value(query, [Jsonb({"order_id": 1, "seconds": 0})] * 2)
+    receipts.wait_done(delayed)
 
 
 def test_sweep_in_turns(receipts, conn):

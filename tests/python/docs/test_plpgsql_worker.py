@@ -115,6 +115,18 @@ def test_a_job_that_outlasts_its_lease_counts_once(conn, connect, worker):
     assert conn.execute("select attempt from pgq_sql.done_jobs").fetchall() == [(2,)]
 
 
+def test_one_call_reaches_the_job_behind_a_blocked_backlog(conn, worker):
+    conn.execute("""
+        select count(*) from pgq_sql.enqueue_many('views', array_fill('1'::jsonb, '{16000}'),
+            group_keys => array_fill('blocked'::text, '{16000}'));
+        select pgq_sql.retry(job_id, token) from pgq_sql.claim('views', 'w')""")
+    enqueue(conn, 2)
+
+    worker.execute("call count_views('5 min')")
+
+    assert views(conn) == [0, 1]
+
+
 def test_two_calls_share_the_jobs(conn, connect, worker):
     enqueue(conn, 1, 2, 2, 2)
 
