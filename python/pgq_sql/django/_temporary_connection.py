@@ -8,6 +8,8 @@ from contextlib import contextmanager
 from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 
+from ._pool_login import pool_parameters
+
 
 @contextmanager
 def temporary_connection(alias: str) -> Iterator[BaseDatabaseWrapper]:
@@ -24,7 +26,10 @@ def temporary_connection(alias: str) -> Iterator[BaseDatabaseWrapper]:
     # All threads share this dictionary, but the wrapper belongs to the current one.
     shared = connection.settings_dict
     options = {key: value for key, value in shared["OPTIONS"].items() if key != "pool"}
-    connection.settings_dict = {**shared, "OPTIONS": options}
+    login = pool_parameters(connection)
+    # These keys would override the parameters in OPTIONS.
+    cleared = dict.fromkeys(("USER", "PASSWORD", "HOST", "PORT") if login else (), "")
+    connection.settings_dict = {**shared, **cleared, "OPTIONS": options | login}
     try:
         yield connection
     finally:

@@ -10,6 +10,31 @@ def greet() -> None: ...
 """
 
 POOL = 'DATABASES["default"]["OPTIONS"] = {"pool": True}\n'
+POOL_LOGINS = {
+    "connection_class": """
+        import psycopg
+
+        ROLE, DATABASES["default"]["USER"] = DATABASES["default"]["USER"], "placeholder"
+
+        class WithLogin(psycopg.Connection):
+            @classmethod
+            def connect(cls, conninfo="", **options):
+                return super().connect(conninfo, **{**options, "user": ROLE})
+
+        DATABASES["default"]["OPTIONS"] = {"pool": {"connection_class": WithLogin}}
+    """,
+    "conninfo": """
+        import os
+
+        os.environ["PGUSER"] = "placeholder"
+        ROLE = DATABASES["default"].pop("USER")
+        DATABASES["default"]["OPTIONS"] = {"pool": {"conninfo": f"user={ROLE}"}}
+    """,
+}
+POOL_CLASS = """
+import psycopg
+DATABASES["default"]["OPTIONS"] = {"pool": {"connection_class": psycopg.Connection}}
+"""
 SQLITE = 'SQLITE = {"ENGINE": "django.db.backends.sqlite3", "NAME": "lite.db"}\n'
 ONLY_SQLITE = 'DATABASES = {"default": SQLITE}'
 LAYOUTS = {
@@ -76,7 +101,7 @@ def test_atomic_ack_rejects_sqlite_in_a_job(project):
     assert "pgq_sql needs PostgreSQL, but the database 'default' is SQLite" in done.stderr
 
 
-@pytest.mark.parametrize("pool", ["", POOL], ids=["plain", "pool"])
+@pytest.mark.parametrize("pool", ["", POOL, POOL_CLASS], ids=["plain", "pool", "class"])
 def test_checks_and_commands_leave_nothing_open(project, pool):
     # This app queries through `connections` whenever Django has connected.
     project.write("settings.py", f'{pool}INSTALLED_APPS += ["django.contrib.postgres"]')
@@ -106,8 +131,45 @@ def test_checks_and_commands_leave_nothing_open(project, pool):
     """)
 
 
-def test_a_check_that_fails_leaves_the_settings_unchanged(project):
-    project.write("settings.py", f'{POOL}DATABASES["default"]["NAME"] += "_missing"')
+@pytest.mark.parametrize("option", POOL_LOGINS)
+def test_only_the_pool_can_log_in(project, option):
+    project.write("settings.py", POOL_LOGINS[option])
+    project.write("shop/tasks.py", TASKS)
+    project.script("""
+        import unittest
+        from django.core import checks
+        from django.core.management import CommandError, call_command
+        from django.db import connection, connections
+
+        def found():
+            return {one.id for one in checks.run_checks(databases=["default"])}
+
+        assert found() & {"pgq_sql.W001", "pgq_sql.W002"}
+        assert connection.connection is None and connection.pool.closed
+        assert connection.settings_dict is connections.settings["default"]
+        for command in ["stats"], ["migrate"], ["worker", "--until-idle"]:
+            with unittest.TestCase().assertRaisesRegex(CommandError, "only the pool.*placeholder"):
+                call_command("pgq", *command)
+        call_command("migrate", verbosity=0)
+        connection.close()
+        assert not found() & {"pgq_sql.W001", "pgq_sql.W002"}
+    """)
+
+
+def test_a_command_does_not_blame_the_pool_for_a_missing_database(project):
+    project.write("settings.py", f'{POOL_CLASS}DATABASES["default"]["NAME"] += "_missing"')
+    project.script("""
+        import unittest
+        from django.core.management import CommandError, call_command
+
+        with unittest.TestCase().assertRaisesRegex(CommandError, "Check the setting DATABASES"):
+            call_command("pgq", "stats")
+    """)
+
+
+@pytest.mark.parametrize("pool", [POOL, POOL_CLASS], ids=["pool", "class"])
+def test_a_check_that_fails_leaves_the_settings_unchanged(project, pool):
+    project.write("settings.py", f'{pool}DATABASES["default"]["NAME"] += "_missing"')
     project.script("""
         import unittest
         from django.core import checks

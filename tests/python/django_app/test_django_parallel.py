@@ -62,6 +62,11 @@ DATABASES = {
         DATABASES["default"]["OPTIONS"] = {"pool": {"min_size": 1, "max_size": 2, "timeout": 20}}
         DATABASES["lite"] = SQLITE
     """,
+    "a pool with a connection class": """
+        import psycopg
+        pool = {"min_size": 1, "max_size": 2, "connection_class": psycopg.Connection}
+        DATABASES["default"]["OPTIONS"] = {"pool": pool}
+    """,
 }
 
 

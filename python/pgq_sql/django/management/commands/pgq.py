@@ -25,6 +25,7 @@ from ....worker._internal import DRAIN_TIMEOUT, is_library, limit_exit
 from ... import _settings
 from ..._discovery import discover
 from ..._hints import migrate_command
+from ..._pool_login import require_login_without_pool
 from ..._temporary_connection import temporary_connection
 
 
@@ -123,7 +124,9 @@ class Command(BaseCommand):
 
 
 def _database() -> tuple[str, str, Login]:
-    return _settings.conninfo(), _settings.current().schema, _settings.backend_login()
+    dsn = _settings.conninfo()
+    require_login_without_pool(connections[_settings.alias()], dsn)
+    return dsn, _settings.current().schema, _settings.backend_login()
 
 
 def _record_migrations() -> None:
