@@ -20,6 +20,8 @@ WAIT = "30s"
 """How long a concurrent build waits for an older transaction, unless lock_timeout is set."""
 _BRIEF_WAIT, _BRIEF_TRIES, _BRIEF_PAUSE = "100ms", 20, 0.4
 """Calls queue behind a request for a table lock, so it is made briefly and then repeated."""
+_CLOCK_TOLERANCE = 0.99
+"""The client's clock can be slightly slower than the server's."""
 
 
 class Postponed(_install.InstallError):
@@ -61,21 +63,17 @@ def repair(dsn: str | None, schema: str) -> Iterator[str]:
         if not broken(conn, schema):
             return
         with _repairing(conn, schema):
-            for index in broken(conn, schema):
+            # A repair that is postponed must not keep the queues from a required index. Each build
+            # that fails leaves an invalid copy, so the earlier copies are dropped before it.
+            for index in sorted(
+                broken(conn, schema), key=lambda one: (one.is_optional, one.kind != "leftover")
+            ):
                 try:
                     _repair(conn, schema, index)
                 except (psycopg.errors.LockNotAvailable, psycopg.errors.DeadlockDetected) as error:
                     raise Postponed(
                         f'an open transaction prevents the repair of index "{index.name}"',
                         hint="Run pgq migrate again when it has ended.",
-                    ) from error
-                except psycopg.errors.QueryCanceled as error:
-                    # A limit that suits the upgrade can be too short to index a large history.
-                    if not index.is_optional:
-                        raise
-                    raise Postponed(
-                        f'the repair of index "{index.name}" timed out or was cancelled',
-                        hint="Run pgq migrate again, without a statement_timeout.",
                     ) from error
                 yield index.name
 
@@ -110,7 +108,29 @@ def _repair(conn: _Connection, schema: str, index: BrokenIndex) -> None:
         if blocks:
             _briefly(conn, statement)
         else:
-            conn.execute(statement.encode())
+            _concurrently(conn, index, statement)
+
+
+def _concurrently(conn: _Connection, index: BrokenIndex, statement: str) -> None:
+    """Run a statement that blocks no call, but can take long."""
+    query = "select setting::integer from pg_settings where name = 'statement_timeout'"
+    ((limit_ms,),) = conn.execute(query).fetchall()
+    started = time.monotonic()
+    try:
+        conn.execute(statement.encode())
+    except psycopg.errors.QueryCanceled as error:
+        # A timeout and a cancel have the same SQLSTATE.
+        if not 0 < limit_ms * _CLOCK_TOLERANCE <= (time.monotonic() - started) * 1000:
+            raise _install.InstallError(
+                f'the repair of index "{index.name}" was cancelled',
+                hint="Run pgq migrate again to resume it.",
+            ) from error
+        # A limit that suits the upgrade can be too short to index a large history.
+        kind = Postponed if index.is_optional else _install.InstallError
+        raise kind(
+            f'the repair of index "{index.name}" timed out',
+            hint="Run pgq migrate again, without a statement_timeout.",
+        ) from error
 
 
 def _briefly(conn: _Connection, statement: str) -> None:

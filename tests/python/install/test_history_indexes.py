@@ -1,6 +1,7 @@
 """An upgrade from release 0010 omits the indexes of history. doctor and pgq migrate handle them."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import psycopg
 import pytest
@@ -15,6 +16,7 @@ SETUP = """
 FINDINGS = "select finding || ': ' || subject from doctor() where finding ~ '^index'"
 VALID = """select count(*) from pg_index
     where indisvalid and indexrelid::regclass::text ~ '^done_job_.*_irregular$'"""
+COPIES = "select relname::text from pg_class where relname ~ '_cc(new|old)'"
 PARTITIONS = 18
 
 
@@ -61,27 +63,53 @@ def test_the_check_only_warns_after_builds_that_timed_out(database, conn, sessio
     writer = session()
     with writer.transaction():
         writer.execute("select cancel(job_id) from enqueue('q')")
-        # The first run leaves an invalid index, and each later one an invalid copy of it.
+        # The first run leaves an invalid index, and the second an invalid copy of it.
         for _ in range(3):
             assert "indexes still need repair" in pgq(database, "migrate").out
-        assert 'index invalid: index "done_job_long_irregular_ccnew1"' in column(conn, FINDINGS)
+        assert column(conn, COPIES) == ["done_job_long_irregular_ccnew"]
         assert "the history lacks indexes" in pgq(database, "migrate", "--check").err
     monkeypatch.delenv("PGOPTIONS")
     pgq(database, "migrate")
     assert column(conn, FINDINGS) == []
 
 
-def test_a_cancelled_build_does_not_fail_the_deployment(database, conn, session):
-    """A statement_timeout raises the same error, but could also end the other statements."""
+@contextmanager
+def old_snapshot(reader):
+    """Make every concurrent build wait, as a large table would."""
+    with reader.transaction():
+        reader.execute("set transaction isolation level repeatable read; select 1")
+        yield
+
+
+def test_repeated_timeouts_leave_one_copy(database, conn, session, monkeypatch):
+    with old_snapshot(session()), monkeypatch.context() as patch:
+        patch.setenv("PGOPTIONS", "-c lock_timeout=50ms")
+        for _ in range(3):
+            pgq(database, "migrate")
+        patch.setenv("PGOPTIONS", "-c statement_timeout=3s")
+        result = pgq(database, "migrate")
+    assert "indexes still need repair" in result.out
+    assert "timed out" in result.err
+    assert column(conn, COPIES) == ["done_job_long_irregular_ccnew"]
+
+
+def test_a_required_index_is_repaired_first(database, conn, session, monkeypatch):
+    conn.execute("drop index job_expires")
+    with old_snapshot(session()):
+        monkeypatch.setenv("PGOPTIONS", "-c statement_timeout=3s")
+        assert '"job_expires" timed out' in pgq(database, "migrate", fails=True).err
+
+
+@pytest.mark.parametrize("timeout", ["0", "10min"])
+def test_a_cancelled_build_fails_the_command(database, conn, session, monkeypatch, timeout):
+    monkeypatch.setenv("PGOPTIONS", f"-c statement_timeout={timeout}")
     writer = session()
     cancel = """select count(pg_cancel_backend(pid)) from pg_stat_activity
         where %s = any (pg_blocking_pids(pid))"""
     with writer.transaction(), ThreadPoolExecutor() as pool:
         writer.execute("select cancel(job_id) from enqueue('q')")
         pool.submit(wait_until, lambda: value(conn, cancel, writer.info.backend_pid), 60)
-        result = pgq(database, "migrate")
-    assert "indexes still need repair" in result.out
-    assert "timed out or was cancelled" in result.err
+        assert "was cancelled" in pgq(database, "migrate", fails=True).err
     pgq(database, "migrate")
     assert column(conn, FINDINGS) == []
 
