@@ -1,10 +1,12 @@
 """Above READ COMMITTED, a renewal fails the ack in a handler's transaction, and a hint says why."""
 
+from datetime import timedelta
+
 import psycopg
 import pytest
 from psycopg.errors import SerializationFailure
 
-from pgq_sql import BatchConsumer, testing
+from pgq_sql import BatchConsumer, LeaseLost, testing
 from support.worker.handlers import (
     connect,
     in_runners,
@@ -43,6 +45,68 @@ def test_the_log_has_the_hint(mode, client, caplog, handler):
     assert outcomes(mode.run(client, {"q": handler})) == {"dead": 1}
     assert "SerializationFailure" in client.get_job(job_id).last_error
     assert HINT in caplog.text
+
+
+async def outlast_the_snapshots_lease(conn, job):
+    """Give `conn` a snapshot in which the lease has expired, although the job keeps it."""
+    end_lease = "update pgq_sql.job set lease_until = now() + %s::interval where id = %s"
+    with connect() as other:
+        # The lock keeps claims and sweeps from recovering the expired lease.
+        other.execute("begin")
+        other.execute("select pgq_sql.require_lease(%s, %s)", [job.job_id, job.token])
+        with connect() as writer:
+            writer.execute(end_lease, ["-1 s", job.job_id])
+            await resolved(conn.execute(REPEATABLE_READ))
+            writer.execute(end_lease, ["1 h", job.job_id])
+
+
+async def ack_own_late(job):
+    async with own_transaction(job) as conn:
+        await outlast_the_snapshots_lease(conn, job)
+        await resolved(job.ack(conn=conn))
+
+
+async def step_late(job):
+    async with own_transaction(job) as conn:
+        await outlast_the_snapshots_lease(conn, job)
+        await resolved(job.step("save", lambda: None, conn=conn))
+
+
+async def ack_batch_late(batch):
+    async with transaction(batch) as conn:
+        await outlast_the_snapshots_lease(conn, batch[0])
+
+
+@in_runners("threads", "loop", "processes")
+@pytest.mark.parametrize(
+    "handler",
+    [ack_own_late, step_late, BatchConsumer(ack_batch_late)],
+    ids=["own", "step", "batch"],
+)
+def test_a_transaction_longer_than_the_lease_has_the_hint(mode, client, caplog, handler):
+    job_id = client.enqueue("q", max_attempts=1, visibility_timeout=timedelta(hours=1)).job_id
+    assert outcomes(mode.run(client, {"q": handler})) == {"dead": 1}
+    assert "LeaseLost" in client.get_job(job_id).last_error
+    assert HINT in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("level", "is_noticed"), [("read committed", False), ("repeatable read", True)]
+)
+def test_a_lease_that_is_really_lost_has_no_hint(client, database, level, is_noticed):
+    client.enqueue("q")
+
+    def handler(job):
+        client.release(job.job_id, job.token)
+        if is_noticed:
+            job.lost.set()
+        with psycopg.connect(database) as conn:
+            conn.execute(f"set transaction isolation level {level}")
+            job.ack(conn=conn)
+
+    with pytest.raises(LeaseLost) as caught:
+        testing.drain(client, {"q": handler}, reraise=True)
+    assert HINT not in " ".join(caught.value.__notes__)
 
 
 def test_the_exception_is_still_that_of_sqlalchemy(client, database):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeAlias
 
@@ -11,7 +12,7 @@ from psycopg import AsyncCursor, Cursor
 from ..._db._statements import JsonText
 from ..._sql_interface._error_fields import read_fields
 from ...client._internal import database_of
-from ...errors import InvalidState
+from ...errors import InvalidState, LeaseLost
 from ._children import acked_for_rerun
 from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
@@ -23,10 +24,14 @@ FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
 """Calls a function with these arguments, and returns its rows or an awaitable for them."""
 
 _SERIALIZATION_FAILURE = "40001"
-_RENEWAL_HINT = (
-    "hint: Above READ COMMITTED, the ack fails if the worker has renewed the lease during the"
-    " transaction. Set visibility_timeout above six times the handler's run time, or use"
-    " READ COMMITTED."
+_KEEPS_SNAPSHOT = (
+    "select level in ('repeatable read', 'serializable')"
+    " from pg_catalog.current_setting('transaction_isolation') level"
+)
+RENEWAL_HINT = (
+    "hint: Above READ COMMITTED, an ack or a step can fail if the worker has renewed the lease"
+    " during the transaction. Set visibility_timeout above six times the handler's run time, or"
+    " use READ COMMITTED."
 )
 
 
@@ -42,23 +47,40 @@ async def ack_by_handler(job: HeldJob, conn: object, value: object) -> None:
         job._state.transaction_result = result
     else:
         with job._claim.acking():  # the connection may be in autocommit mode
-            await ack_in([job], partial(database.call, conn), result)
+            await ack_in([job], database, conn, result)
 
 
 async def ack_in(
-    jobs: Sequence[HeldJob], call: FunctionCall, result: JsonText | None = None
+    jobs: Sequence[HeldJob],
+    database: Any,
+    conn: object,
+    result: JsonText | None = None,
+    *,
+    is_borrowed: bool = False,
 ) -> None:
-    """Ack the jobs in the transaction of `call`, or raise LeaseLost so that it rolls back."""
+    """Ack the jobs in the transaction of `conn`, or raise LeaseLost so that it rolls back."""
+    call = partial(database.call_own if is_borrowed else database.call, conn)
     try:
         await _send_acks(jobs, call, result)
     except Exception as error:
         # A note keeps the driver's exception, which the application may catch. To add a hint in
         # SQL, every ack would need a subtransaction or a test of the isolation level.
-        if read_fields(error).sqlstate == _SERIALIZATION_FAILURE:
-            error.add_note(_RENEWAL_HINT)
+        if read_fields(error).sqlstate == _SERIALIZATION_FAILURE or (
+            isinstance(error, LeaseLost) and await may_miss_renewals(jobs, database, conn)
+        ):
+            error.add_note(RENEWAL_HINT)
         raise
     for job in jobs:
         job._claim.apply(Event.SEND_ACK)
+
+
+async def may_miss_renewals(jobs: Sequence[HeldJob], database: Any, conn: object) -> bool:
+    """Return whether the snapshot of `conn` can show a lease as expired that a job still has."""
+    if not any(job.lost for job in jobs):
+        with suppress(Exception):  # a failure of this query must not replace LeaseLost
+            ((keeps_snapshot,),) = await resolved(database.select(conn, _KEEPS_SNAPSHOT, {}))
+            return bool(keeps_snapshot)
+    return False
 
 
 async def _send_acks(jobs: Sequence[HeldJob], call: FunctionCall, result: JsonText | None) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
-from functools import partial
 
 from ..._db._caller_transaction import Joinable
 from ...client import Client
@@ -33,7 +32,7 @@ class FrameworkAck:
         job, database, conn = self._job, self._database, self._conn
         convert = job._state.convert_framework_result
         result = run_blocking(encode_given(job, returned, convert, database, conn))
-        run_blocking(ack_in([job], partial(database.call, conn), result))
+        run_blocking(ack_in([job], database, conn, result))
 
     def committed(self) -> None:
         """Record the commit, after which the worker has nothing to send."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext
-from functools import partial
 from typing import Any
 
 import psycopg
@@ -44,7 +43,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
             this_try.hand_over(conn)
             with application_code:
                 yield conn
-            run_blocking(ack_in(jobs, partial(database.call_own, conn)))
+            run_blocking(ack_in(jobs, database, conn, is_borrowed=True))
 
 
 @asynccontextmanager
@@ -60,7 +59,7 @@ async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> A
                     this_try.hand_over(conn)
                     with application_code:
                         yield conn
-                    await ack_in(jobs, partial(database.call_own, conn))
+                    await ack_in(jobs, database, conn, is_borrowed=True)
 
 
 async def _first_statements(job: HeldJob, conn: AnyConnection, checks_lease: bool) -> str:
