@@ -17,7 +17,8 @@ from ._asserts import assert_enqueued, assert_not_enqueued, enqueued
 from ._async_asserts import async_assert_enqueued, async_assert_not_enqueued, async_enqueued
 from ._drain import Drained, async_drain, async_drain_on_wait, drain, drain_on_wait
 from ._eager import eager
-from ._inline import Run, Runaway, Stalled
+from ._errors import Runaway, Stalled
+from ._inline import Run
 
 __all__ = [
     "Drained",

@@ -18,8 +18,9 @@ from .._addon_support._django_locale import capture_locale
 from ..client._internal import running_loop, wait_hook
 from ..worker._inline import HeldJob, StartContext, async_execute, current_call, execute
 from ..worker._internal import _django
+from ._errors import Stalled
 from ._failure_hint import FailureHint
-from ._inline import InlineWorker, Stalled
+from ._inline import InlineWorker
 from ._transactions import Transaction, run_in
 
 STALL_AFTER = 10.0
@@ -190,7 +191,7 @@ class RunOnWait:
             reason = f"it is {job.state} in queue {job.queue}; " + (
                 "pass with_scheduled=True to run it early"
                 if job.state == "scheduled" and not worker.skipping.with_scheduled
-                else "check the drain's handlers and limit, and that the queue is not paused"
+                else "check the drain's handlers and limit, and the queue's pause and rate limit"
             )
             if job.group_key is not None:
                 reason += f"; group {job.group_key!r} may also be paused or at its rate limit"

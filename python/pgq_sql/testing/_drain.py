@@ -94,12 +94,13 @@ def drain(
 
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
     then continue until the job succeeds or is dead-lettered. A group's pause that has an end
-    is skipped in the same way. Rate limits and pauses without an end still apply.
+    is skipped in the same way, and so is the interval of a queue's or a group's rate limit. Pauses
+    without an end still apply. Without `with_scheduled`, jobs over a rate limit stay in the queue.
 
     A job that waits for a signal or sleeps is reported in the result's `waits`. `with_scheduled`
     skips sleeps, but never times out a `wait_for`. `time_out` names the waits and sleeps whose
-    deadlines pass whenever no job is ready. Skipping either requires the role that owns the schema,
-    and does not work through a router.
+    deadlines pass whenever no job is ready. Skipping a wait, a sleep or a rate limit requires the
+    role that owns the schema. For another role, a rate limit raises `Stalled`.
 
     A handler's exception settles the job and is recorded in the result. With `reraise=True` it is
     then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze`, `PauseGroup` or

@@ -27,7 +27,8 @@ from ..worker._inline import consists_of
 from ._awaited_job import AwaitedJob, async_unserved_failure, unserved_failure
 from ._calls import STALL_AFTER
 from ._drain import _async_calls, _calls
-from ._inline import OUTCOMES, InlineWorker, Run, Stalled, log
+from ._errors import Stalled
+from ._inline import OUTCOMES, InlineWorker, Run, log
 from ._other_workers import OtherWorkers
 from ._skipping import Skipping
 from ._transactions import run_in

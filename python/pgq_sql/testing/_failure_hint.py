@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from ..worker import AbandonLease, JobWaiting, Snooze
 from ..worker._inline import consists_of
-from ._inline import Runaway, Stalled, log
+from ._errors import Runaway, Stalled
+from ._inline import log
 from ._transactions import Transaction
 
 _CAUSE = (

@@ -22,6 +22,7 @@ from ..worker import (
     Worker,
 )
 from ..worker._inline import BegunWait, HeldJob, InlineClaims, Settlement, consists_of, is_pattern
+from ._errors import Runaway, Stalled
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
 
@@ -32,18 +33,6 @@ MAX_RUNS = 1000
 
 OUTCOMES = (Retry, DeadLetter, Snooze, AbandonLease, JobWaiting)
 """The exceptions that do not mean that a handler has failed."""
-
-
-class Runaway(AssertionError):
-    """The queues never became empty, probably because a handler keeps enqueuing or snoozing."""
-
-    __module__ = "pgq_sql.testing"
-
-
-class Stalled(AssertionError):
-    """A wait without a timeout cannot end, because the drain cannot run the awaited job."""
-
-    __module__ = "pgq_sql.testing"
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""A drain ends although groups are held, and `with_scheduled` skips only pauses with an end."""
+"""A drain ends although groups are held. `with_scheduled` skips rates and pauses with an end."""
 
 from datetime import timedelta
 
@@ -46,9 +46,10 @@ def test_pause_holds_the_group_until_delays_are_skipped(client, payloads):
 
 
 @pytest.mark.parametrize("group_limit", [1, 3])
-def test_rates_and_pauses_without_an_end_are_not_skipped(client, payloads, group_limit):
+def test_rates_are_skipped_but_not_pauses_without_an_end(client, payloads, group_limit):
     client.alter_queue("q", group_limit=group_limit, group_rate_limit=2, group_rate_interval=HOUR)
     client.pause_group("q", "b")
     enqueue(client, "a1 a2 a3 a4 b1 b2")
     enqueue(client, "c1", delay=5 * HOUR)
-    assert payloads(with_scheduled=True) == "a1 a2 c1"
+    assert payloads() == "a1 a2"
+    assert payloads(with_scheduled=True) == "a3 a4 c1"
