@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import cache, partial
 from math import ceil
-from typing import TypeAlias
+from typing import Any, TypeAlias
 from uuid import UUID
 
 from psycopg import sql
 
 from .._sql_interface._catalog import FUNCTIONS
 from ..errors import InvalidArgument
-from ._json import dumps_each
+from ._json import dumps_each, each_within_limit, within_limit
 
 # For these arguments, None means JSON null.
 NULLABLE = frozenset({"payload", "payloads"})
@@ -94,8 +94,8 @@ class Statements:
         element = kind.removesuffix("[]")
         return self._adapters[kind] if element == kind else partial(self._array, element)
 
-    def _json(self, _name: str, value: object) -> str:
-        return str(value) if type(value) is JsonText else self._dumps(value)
+    def _json(self, name: str, value: object) -> str:
+        return within_limit(name, str(value) if type(value) is JsonText else self._dumps(value))
 
     def _filter(self, name: str, conditions: object) -> str:
         """Encode each value separately, so that `dumps` receives it as it would a payload."""
@@ -107,7 +107,7 @@ class Statements:
             if key == "external_id" and isinstance(value, UUID):
                 plain = str(value)
             members.append(f"{self._dumps(_text('a filter key', key))}:{self._dumps(plain)}")
-        return "{" + ",".join(members) + "}"
+        return within_limit(name, "{" + ",".join(members) + "}")
 
     def _array(self, kind: str, name: str, items: object) -> Sequence[object]:
         if not isinstance(items, Sequence) or isinstance(items, str | bytes):
@@ -115,6 +115,11 @@ class Statements:
         if kind != "jsonb":
             adapt, plain = self._adapters[kind], _PLAIN.get(kind)
             return [one if type(one) is plain or one is None else adapt(name, one) for one in items]
+        texts = self._json_elements(name, items)
+        each_within_limit(name, texts)
+        return texts
+
+    def _json_elements(self, name: str, items: Sequence[Any]) -> Sequence[str | None]:
         if name in NULLABLE:
             return dumps_each(self._dumps, items)
         if JsonText in map(type, items):

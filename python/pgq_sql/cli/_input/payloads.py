@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager, suppress
 
 import typer
 
+from ..._db._json import MAX_BYTES
 from ...client import Client
 from ...client._internal import database_of
 from ...client._shard_scope import on_shards_of
@@ -19,8 +20,6 @@ from .._output.messages import warn
 from .lines import CHUNK, Limit, numbered_lines, read_text
 from .parsers import Raw, json_value, too_large
 
-MAX_PAYLOAD = 268_435_455
-"""The highest `max_payload` that a queue can have."""
 EXPORT_FORMAT = "pgq_sql.export"
 
 
@@ -36,7 +35,7 @@ def payload_limit(
                 with on_shards_of(client, queue) as scoped:
                     rows = database_of(scoped).query(query)
             except NotAllowed:  # A producer cannot read the view.
-                return MAX_PAYLOAD
+                return MAX_BYTES
         # White space and escape sequences make the input longer than the stored text.
         return 4 * max((int(size) for name, size in rows if queue in (None, name)), default=0)
 

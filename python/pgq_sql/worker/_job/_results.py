@@ -15,11 +15,11 @@ from typing import Any
 import psycopg
 
 from ..._db._charsets import UNMAPPED, can_store
-from ..._db._json import as_stored
+from ..._db._json import as_stored, within_limit
 from ..._db._records import ENCODING_QUERY, server_encoding
 from ..._db._statements import JsonText
 from ...client._internal import database_of
-from ...errors import InvalidArgument, InvalidJson
+from ...errors import InvalidArgument, InvalidJson, PayloadTooLarge
 from .._runtime._log import log_job
 from ._held_job import HeldJob, context_of
 from ._sync_and_async import resolved
@@ -57,17 +57,19 @@ def encode_result(job: HeldJob, result: object) -> JsonText | None:
         return None
     database = database_of(context_of(job).client)
     try:
-        text = database.encode(result)
+        text = within_limit("result", database.encode(result))
         if database.dumps and any(word in text for word in ("NaN", "Infinity", "\\u")):
             as_stored(json.loads(text))  # the application's `dumps` may write what jsonb rejects
+    except PayloadTooLarge:
+        reason = "too large"
     except InvalidJson as error:
-        cause = str(error)
+        reason = f"not JSON serializable: {error}"
     except BaseException as error:  # the application's `dumps` may raise anything
         # The message may contain the value, which may be confidential.
-        cause = f"dumps raised {type(error).__name__}"
+        reason = f"not JSON serializable: dumps raised {type(error).__name__}"
     else:
         return JsonText(text)
-    log_dropped_result(job, f"not JSON serializable: {cause}")
+    log_dropped_result(job, reason)
     return None
 
 
