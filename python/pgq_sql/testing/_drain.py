@@ -93,8 +93,8 @@ def drain(
     number of runs. Without a limit, `Runaway` is raised if a job is still ready after 1000 runs.
 
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
-    then continue until the job succeeds or is dead-lettered. A group's pause that has an end
-    is skipped in the same way, and so is the interval of a queue's or a group's rate limit. Pauses
+    then continue until the job succeeds or is dead-lettered. A timed pause of a queue or a group
+    is skipped in the same way, and so is the interval of a rate limit. Pauses
     without an end still apply. Without `with_scheduled`, jobs over a rate limit stay in the queue.
 
     A job that waits for a signal or sleeps is reported in the result's `waits`. `with_scheduled`

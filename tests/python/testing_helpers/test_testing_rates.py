@@ -130,3 +130,10 @@ def test_another_role_is_told_of_the_limit(client, role, in_transaction):
         pytest.raises(Stalled, match=r"rate.limit of 2"),
     ):
         drain(other, {"q": fail}, with_scheduled=True, conn=conn)
+
+
+@pytest.mark.parametrize(("duration", "expected"), [(HOUR, ATTEMPTS), (None, [])])
+def test_a_queue_is_resumed_only_if_its_pause_has_an_end(client, duration, expected):
+    client.enqueue("q", 1, group_key="a", delay=HOUR)
+    client.pause_queue("q", duration=duration)
+    assert attempts(drain(client, {"q": fail}, with_scheduled=True).runs) == expected
