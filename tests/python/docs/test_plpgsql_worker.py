@@ -127,6 +127,15 @@ def test_one_call_reaches_the_job_behind_a_blocked_backlog(conn, worker):
     assert views(conn) == [0, 1]
 
 
+def test_one_call_waits_for_a_rate_limit(conn, worker):
+    conn.execute("select pgq_sql.alter_queue('views', rate_limit => 1, rate_interval => '100 ms')")
+    enqueue(conn, 1, 1, 1)
+
+    worker.execute(CALL)
+
+    assert views(conn) == [3, 0]
+
+
 def test_two_calls_share_the_jobs(conn, connect, worker):
     enqueue(conn, 1, 2, 2, 2)
 
