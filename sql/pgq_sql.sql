@@ -461,7 +461,8 @@ set local pgq_install.added_functions = '{
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
-"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
+"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_pausing(bigint)",
+"_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
 "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
@@ -492,7 +493,7 @@ set local pgq_install.added_functions = '{
 "_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
 "_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
-"_park_blocked_groups(queue,integer,bigint)", "_park_dependents(bigint[])",
+"_park_blocked_groups(queue,integer,bigint,boolean)", "_park_dependents(bigint[])",
 "_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
@@ -5322,6 +5323,7 @@ begin
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_maintenance_is_pausing(bigint)',
     '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
@@ -5333,7 +5335,7 @@ begin
     '_notify_waiters()',
     '_open_write_budget()',
     '_park_backlogs(bigint[],integer)',
-    '_park_blocked_groups(queue,integer,bigint)',
+    '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -8249,7 +8251,8 @@ begin
     return (_budget_left('leases')).n = 0;
   end if;
   return exists (
-    select from unnest('{lanes,leases,late,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    select
+    from unnest('{lanes,leases,late,search,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;
@@ -10825,7 +10828,10 @@ begin
   select array(select r.id from removed r) into ids;
   delete from mark k
   where k.ctid = any (array(
-    select m.ctid from mark m where m.lane_id = any (ids) for update skip locked));
+    select m.ctid
+    from mark m
+    where m.lane_id = any (ids || array(select _recovery_cursor_id(id) from unnest(ids) id))
+    for update skip locked));
   return cardinality(ids);
 end
 $$;
@@ -12967,7 +12973,14 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
-create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
+--         `in_sweep` treats running holders as locked, so that their acks and heartbeats do not
+--         wait for a long transaction.
+create or replace function _park_blocked_groups(
+  target queue,
+  n integer,
+  write_limit bigint,
+  in_sweep boolean default false
+)
 returns boolean
 language plpgsql
 volatile
@@ -13065,12 +13078,13 @@ begin
         where x.id = any (holders)
           and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+          and not (in_sweep and x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
       if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100 or locks_left = 0;
+        continue when not (large or in_sweep) and contended < 100 or locks_left = 0;
         continue when not pg_try_advisory_xact_lock(lock_key);
         locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
@@ -39618,19 +39632,6 @@ return 0.05;
 
 comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
 
--- _max_maintenance_pause: the seconds for which claims may put off maintenance that has left work.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Expired leases and schedules wait for the pause too.
-create or replace function _max_maintenance_pause()
-returns double precision
-language sql
-immutable
-return 1::double precision;
-
-comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
-
 -- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
 -- time is negated while work is left, and is 0 before the first maintenance.
 --
@@ -39646,6 +39647,54 @@ return coalesce(nullif(
   ''), '0')::double precision;
 
 comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
+
+-- _maintenance_is_pausing: returns whether this session puts off the unfinished maintenance of a
+-- queue, so that due jobs can run.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Without a due job the pause ends at once, because maintenance may make jobs ready.
+create or replace function _maintenance_is_pausing(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  seconds_left constant double precision :=
+    -_next_maintenance_at(queue_id) - date_part('epoch', clock);
+begin
+  -- An end that is further away means that the clock was set back.
+  if seconds_left <= 0 or seconds_left > _max_maintenance_pause() then
+    return false;
+  end if;
+  return exists (
+    select
+    from queue q
+    cross join lateral _first_due_at(q, clock) first_due
+    where q.id = queue_id and q.current and not q.paused and first_due <= clock);
+end
+$$;
+
+comment on function _maintenance_is_pausing is 'Private: returns whether this session puts off the unfinished maintenance of a queue, so that due jobs can run.';
+
+-- _max_maintenance_pause: the seconds for which claims may put off maintenance that has left work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Expired leases and schedules wait for the pause too.
+create or replace function _max_maintenance_pause()
+returns double precision
+language sql
+immutable
+return 1::double precision;
+
+comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
 
 -- _move_recovery_cursor: records the position from which the next sweep of a lane searches for jobs
 -- to recover. With a null position, that sweep starts at the tail.
@@ -39813,7 +39862,7 @@ begin
   loop
     -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
     while _starts_with_blocked_groups(target) loop
-      exit when not _park_blocked_groups(target, max_per_group, write_limit);
+      exit when not _park_blocked_groups(target, max_per_group, write_limit, in_sweep => true);
       batches := batches + 1;
       if batches = max_batches or _writes_until(write_limit) = 0 then
         return target.id;
@@ -40575,6 +40624,10 @@ begin
   if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
     perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
   end if;
+  if whole and searched.tail_id <> bounds.tail_id and locked.stopped_id is null then
+    -- Leases before the cursor may have expired too, so the caller must sweep again.
+    perform _spend_budget('search', (_budget_left('search')).n);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
@@ -40600,10 +40653,11 @@ begin
   end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
+  -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
-      or (_budget_left('leases')).n = 0);
+    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+      or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -41142,14 +41196,14 @@ comment on function _sweep_second is 'Private: returns the second of Unix time t
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Maintenance is due unless its time lies within the longest pause. A later time means
---         that the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
+-- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
+--         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
 create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
 returns boolean
 language sql
 stable
-return width_bucket(date_part('epoch', clock) - abs(_next_maintenance_at(queue_id)),
-  -_max_maintenance_pause(), 0, 1) <> 1;
+return width_bucket(
+  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
 
 comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
@@ -45253,24 +45307,16 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  is_pausing boolean;
   deferred boolean;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
   -- claim in a tight loop.
-  if _maintenance_is_unfinished(target.id) then
-    -- Maintenance pauses only so that due jobs can run. Without any, the pause ends at once.
-    is_pausing := not (_maintenance_is_due(target.id, clock) or target.paused);
-    if is_pausing then
-      select first_due <= clock into is_pausing from _first_due_at(target, clock) first_due;
-    end if;
-    if is_pausing is not true then
-      perform _clear_unfinished_maintenance(target.id);
-      outcome := 'again';
-      delay_ms := 1;
-      return;
-    end if;
+  if _maintenance_is_unfinished(target.id) and not _maintenance_is_pausing(target.id) then
+    perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
   end if;
 
   if target.paused then
@@ -46117,7 +46163,9 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance())
+    and not _maintenance_is_pausing(id)
+  then
     -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
     if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then

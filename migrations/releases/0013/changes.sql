@@ -174,7 +174,9 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance())
+    and not _maintenance_is_pausing(id)
+  then
     -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
     if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then
@@ -272,7 +274,8 @@ begin
     return (_budget_left('leases')).n = 0;
   end if;
   return exists (
-    select from unnest('{lanes,leases,late,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    select
+    from unnest('{lanes,leases,late,search,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;
@@ -1979,12 +1982,34 @@ begin
 end
 $$;
 
-create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+create or replace function _maintenance_is_pausing(queue_id bigint)
 returns boolean
-language sql
-stable
-return width_bucket(date_part('epoch', clock) - abs(_next_maintenance_at(queue_id)),
-  -_max_maintenance_pause(), 0, 1) <> 1;
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  seconds_left constant double precision :=
+    -_next_maintenance_at(queue_id) - date_part('epoch', clock);
+begin
+  -- An end that is further away means that the clock was set back.
+  if seconds_left <= 0 or seconds_left > _max_maintenance_pause() then
+    return false;
+  end if;
+  return exists (
+    select
+    from queue q
+    cross join lateral _first_due_at(q, clock) first_due
+    where q.id = queue_id and q.current and not q.paused and first_due <= clock);
+end
+$$;
+
+comment on function _maintenance_is_pausing is 'Private: returns whether this session puts off the unfinished maintenance of a queue, so that due jobs can run.';
 
 create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
@@ -2106,24 +2131,16 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  is_pausing boolean;
   deferred boolean;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
   -- claim in a tight loop.
-  if _maintenance_is_unfinished(target.id) then
-    -- Maintenance pauses only so that due jobs can run. Without any, the pause ends at once.
-    is_pausing := not (_maintenance_is_due(target.id, clock) or target.paused);
-    if is_pausing then
-      select first_due <= clock into is_pausing from _first_due_at(target, clock) first_due;
-    end if;
-    if is_pausing is not true then
-      perform _clear_unfinished_maintenance(target.id);
-      outcome := 'again';
-      delay_ms := 1;
-      return;
-    end if;
+  if _maintenance_is_unfinished(target.id) and not _maintenance_is_pausing(target.id) then
+    perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
   end if;
 
   if target.paused then
@@ -2261,6 +2278,7 @@ begin
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_maintenance_is_pausing(bigint)',
     '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
     '_missing_schedules(timestamp with time zone)',
@@ -2272,7 +2290,7 @@ begin
     '_notify_waiters()',
     '_open_write_budget()',
     '_park_backlogs(bigint[],integer)',
-    '_park_blocked_groups(queue,integer,bigint)',
+    '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -2345,7 +2363,7 @@ begin
   loop
     -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
     while _starts_with_blocked_groups(target) loop
-      exit when not _park_blocked_groups(target, max_per_group, write_limit);
+      exit when not _park_blocked_groups(target, max_per_group, write_limit, in_sweep => true);
       batches := batches + 1;
       if batches = max_batches or _writes_until(write_limit) = 0 then
         return target.id;
@@ -2360,7 +2378,12 @@ $$;
 
 comment on function _park_backlogs is 'Private: parks the backlogs of blocked groups that hide other jobs in these queues, for sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.';
 
-create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
+create or replace function _park_blocked_groups(
+  target queue,
+  n integer,
+  write_limit bigint,
+  in_sweep boolean default false
+)
 returns boolean
 language plpgsql
 volatile
@@ -2458,12 +2481,13 @@ begin
         where x.id = any (holders)
           and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+          and not (in_sweep and x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
       if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100 or locks_left = 0;
+        continue when not (large or in_sweep) and contended < 100 or locks_left = 0;
         continue when not pg_try_advisory_xact_lock(lock_key);
         locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
@@ -2781,6 +2805,78 @@ begin
   perform _notify_job_queues(ids);
   perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
   from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
+create or replace function _remove_drained_lanes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+  locked tid[];
+begin
+  ids := array(
+    select l.id
+    from (
+      select i.id from lane i
+      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and i.id <> _lane_id(queue_id)
+      group by i.id
+    ) l
+    left join _watermark(l.id) m on true
+    where not exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      offset 0));
+  -- A queue with a few priorities keeps its lanes, so that it never adds one twice.
+  if cardinality(ids) <= _max_drained_lanes() then
+    return 0;
+  -- While an old snapshot is held, claims would still read every deleted row.
+  elsif exists (
+    select from pg_stat_activity a
+    where age(a.backend_xmin) > 10000 and (a.datname = current_database() or a.datid is null))
+  then
+    return 0;
+  end if;
+
+  -- Testing for producers here too spares them the duplicate row that a needless lock causes.
+  ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- those that registered before it.
+  -- test point: lane lock
+  select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
+  from (select l.id, l.ctid from lane l where l.id = any (ids) limit n for update skip locked) x;
+  ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- The lane of priority 0 receives the flags. A producer can link a job that has just moved to
+  -- another priority, and flag its former lane. If that were the queue's only flag, claims would
+  -- ignore the link once the lane is removed.
+  perform _add_lane(_lane_id(queue_id), l.ordered, l.linked)
+  from lane l where l.ctid = any (locked) and (l.ordered or l.linked);
+  with removed as (
+    delete from lane l
+    where l.ctid = any (locked)
+      and l.id = any (ids)
+      -- This new snapshot sees the jobs of a producer that has just committed.
+      and not exists (select from job j where j.lane_id = l.id and j.lane_id > 0 offset 0)
+    returning l.id
+  )
+  select array(select r.id from removed r) into ids;
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid
+    from mark m
+    where m.lane_id = any (ids || array(select _recovery_cursor_id(id) from unnest(ids) id))
+    for update skip locked));
+  return cardinality(ids);
 end
 $$;
 
@@ -4135,6 +4231,10 @@ begin
   if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
     perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
   end if;
+  if whole and searched.tail_id <> bounds.tail_id and locked.stopped_id is null then
+    -- Leases before the cursor may have expired too, so the caller must sweep again.
+    perform _spend_budget('search', (_budget_left('search')).n);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
@@ -4160,10 +4260,11 @@ begin
   end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
+  -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
-      or (_budget_left('leases')).n = 0);
+    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+      or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
 

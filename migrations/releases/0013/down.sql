@@ -3,7 +3,10 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {mark, comment}, {throttle, comment}, {group_throttle, comment}}');
+    {mark, share row exclusive}, {throttle, comment}, {group_throttle, comment}}');
 end $$;
+
+-- Release 0012 would never delete the recovery cursors, which have the lowest ids.
+delete from mark where lane_id < -(2 ^ 62)::bigint;
 
 -- At the next downgrade.

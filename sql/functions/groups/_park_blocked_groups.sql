@@ -21,7 +21,14 @@
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
-create or replace function _park_blocked_groups(target queue, n integer, write_limit bigint)
+--         `in_sweep` treats running holders as locked, so that their acks and heartbeats do not
+--         wait for a long transaction.
+create or replace function _park_blocked_groups(
+  target queue,
+  n integer,
+  write_limit bigint,
+  in_sweep boolean default false
+)
 returns boolean
 language plpgsql
 volatile
@@ -119,12 +126,13 @@ begin
         where x.id = any (holders)
           and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+          and not (in_sweep and x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
       if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100 or locks_left = 0;
+        continue when not (large or in_sweep) and contended < 100 or locks_left = 0;
         continue when not pg_try_advisory_xact_lock(lock_key);
         locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);

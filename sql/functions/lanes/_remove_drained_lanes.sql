@@ -67,7 +67,10 @@ begin
   select array(select r.id from removed r) into ids;
   delete from mark k
   where k.ctid = any (array(
-    select m.ctid from mark m where m.lane_id = any (ids) for update skip locked));
+    select m.ctid
+    from mark m
+    where m.lane_id = any (ids || array(select _recovery_cursor_id(id) from unnest(ids) id))
+    for update skip locked));
   return cardinality(ids);
 end
 $$;

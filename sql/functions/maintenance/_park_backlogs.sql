@@ -36,7 +36,7 @@ begin
   loop
     -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
     while _starts_with_blocked_groups(target) loop
-      exit when not _park_blocked_groups(target, max_per_group, write_limit);
+      exit when not _park_blocked_groups(target, max_per_group, write_limit, in_sweep => true);
       batches := batches + 1;
       if batches = max_batches or _writes_until(write_limit) = 0 then
         return target.id;

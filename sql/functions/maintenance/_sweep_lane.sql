@@ -56,6 +56,10 @@ begin
   if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
     perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
   end if;
+  if whole and searched.tail_id <> bounds.tail_id and locked.stopped_id is null then
+    -- Leases before the cursor may have expired too, so the caller must sweep again.
+    perform _spend_budget('search', (_budget_left('search')).n);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
@@ -81,9 +85,10 @@ begin
   end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
+  -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= n_late or locked.stopped_id is not null
-      or (_budget_left('leases')).n = 0);
+    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+      or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;

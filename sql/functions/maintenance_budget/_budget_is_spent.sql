@@ -17,7 +17,8 @@ begin
     return (_budget_left('leases')).n = 0;
   end if;
   return exists (
-    select from unnest('{lanes,leases,late,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    select
+    from unnest('{lanes,leases,late,search,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;

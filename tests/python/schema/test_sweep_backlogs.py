@@ -149,3 +149,43 @@ def test_a_group_is_unparked_beside_a_backlog_of_dependents(db, connect):
     db.execute("select sweep(1)")
     assert scalar(db, f"{WAITING} and job_id = 2") == 0
     assert scalar(db, WAITING) > 1000
+
+
+def test_a_sweep_that_parks_does_not_lock_running_jobs(db, connect):
+    db.execute(f"{in_groups(groups=1, n=1)}; {clock(1)}")
+    assert claim(db) == [1]
+    db.execute(f"{in_groups(groups=1, n=2000)}; {clock(2)}")
+    worker = connect()
+    worker.execute(f"{clock(2)}; set search_path = pgq_sql; set lock_timeout = '5 s'")
+    with db.transaction():
+        db.execute("select sweep()")
+        assert scalar(db, WAITING) > 1900
+        assert scalar(worker, "select ack(1, 1)") == "acked"
+    db.execute(clock(4))
+    assert claim(db) == [2]
+
+
+def test_sweeps_until_finished_recover_a_lease_before_the_cursor(db):
+    inject(db, redefine("_max_expired_run", "return 1000;"))
+    db.execute("select enqueue('q'); select claim('q', 'crashed', 1, '1 minute')")
+    db.execute(f"{clock(1)}; {jobs(EXPIRED, n=1500)}")
+    for second in range(10, 20):
+        db.execute(f"{clock(second)}; select sweep(1)")
+        if scalar(db, "select exists (select from mark where lane_id < -1000)"):
+            break
+    else:
+        raise AssertionError("no search has stopped")
+    db.execute(clock(70))
+    assert [is_unfinished(db, "sweep(5000)") for _ in range(2)] == [True, False]
+    assert is_recovered(db, 1)
+
+
+def test_claims_until_the_first_empty_one_take_every_expired_lease(conn):
+    conn.execute("set search_path = pgq_sql; select create_queue('q')")
+    conn.execute(f"{jobs(n=3000)}; select claim('q', 'crashed', 3000, '1 hour')")
+    # This clock advances, because the pause of maintenance depends on its duration.
+    inject(conn, redefine("_now", "return clock_timestamp() + interval '2 hours';"))
+    taken = 0
+    while batch := scalar(conn, "select count(*) from pop('q', 1000)"):
+        taken += batch
+    assert taken == 3000
