@@ -174,9 +174,7 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance())
-    and not _maintenance_is_pausing(id)
-  then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
     -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
     if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then
@@ -1965,6 +1963,9 @@ begin
     when 'sweep locked' then
       -- Maintenance stays due, because the session that sweeps may roll back.
       null;
+    when 'pausing' then
+      -- The pause keeps its end.
+      null;
     when 'head behind' then
       -- A claim that starts within a run of expired jobs would read the rest of the run.
       perform _set_next_maintenance(queue_id, -clock);
@@ -3263,6 +3264,10 @@ begin
     failure := sqlerrm;
   end;
 
+  -- The heads move during the pause too, or claims would read ever more finished jobs.
+  if _maintenance_is_pausing(queue_id) then
+    return 'pausing';
+  end if;
   if not sweep_due then
     sweep_due := exists (
       select

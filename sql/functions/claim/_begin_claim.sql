@@ -62,9 +62,7 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance())
-    and not _maintenance_is_pausing(id)
-  then
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
     -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
     if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
       if not _maintain_for_claim(id) then

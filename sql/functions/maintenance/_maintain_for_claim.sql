@@ -45,6 +45,9 @@ begin
     when 'sweep locked' then
       -- Maintenance stays due, because the session that sweeps may roll back.
       null;
+    when 'pausing' then
+      -- The pause keeps its end.
+      null;
     when 'head behind' then
       -- A claim that starts within a run of expired jobs would read the rest of the run.
       perform _set_next_maintenance(queue_id, -clock);

@@ -5,8 +5,8 @@
 -- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back with a warning,
 --         and the claim continues.
 -- Notes:  Returns `head behind` if a head is still within a run of expired jobs, `unfinished` if
---         a later claim should continue other work, `sweep locked` if another transaction is
---         sweeping, and otherwise `finished`.
+--         a later claim should continue other work, `pausing` while that work is put off,
+--         `sweep locked` if another transaction is sweeping, and otherwise `finished`.
 create or replace function _run_maintenance_steps(
   queue_id bigint,
   sweep_due boolean,
@@ -64,6 +64,10 @@ begin
     failure := sqlerrm;
   end;
 
+  -- The heads move during the pause too, or claims would read ever more finished jobs.
+  if _maintenance_is_pausing(queue_id) then
+    return 'pausing';
+  end if;
   if not sweep_due then
     sweep_due := exists (
       select

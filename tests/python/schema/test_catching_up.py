@@ -143,6 +143,13 @@ def test_a_sweep_pauses_for_four_times_its_duration_while_jobs_are_ready(expired
     assert (len(claim(expired)), scalar(expired, DEAD)) == (8, 500)
 
 
+def test_the_head_advances_during_the_pause(expired):
+    expired.execute(clock(10.3))
+    taken = claim(expired)
+    assert scalar(expired, DEAD) == 250
+    assert scalar(expired, "select max(head_id) from mark where lane_id > 0") == taken[0]
+
+
 def test_a_sweep_continues_at_once_when_no_job_is_ready(expired):
     assert len(claim(expired, "claim('q', 'w', 16, '1 day')")) == 16
     assert scalar(expired, "select claim_delay_ms('q')") == 1
