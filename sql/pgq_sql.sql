@@ -410,8 +410,8 @@ set local pgq_install.added_functions = '{
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
 "_is_maintained_by_others(bigint)", "_is_number_between(jsonb,numeric,numeric,boolean)",
-"_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
-"_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
+"_is_open_to_public()", "_is_outbox_job(integer,jsonb)", "_is_own_function(text)",
+"_is_parked(smallint)", "_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
 "_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
 "_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
@@ -3995,6 +3995,8 @@ begin
     from _role_capabilities() r
     join _capabilities() c on c.capability = r.capability
     join pg_proc p on p.proname = c.name
+      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
+      or p.proname = 'enqueue' and c.name = 'sweep'
     where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
   then
     raise exception 'permission denied for function %', called
@@ -5211,6 +5213,23 @@ $$;
 
 comment on function _early_objects is 'Private: returns the part of _own_objects that the releases up to 0008 install.';
 
+-- _is_open_to_public: returns whether PUBLIC may execute the queue's functions, as after a restore
+-- without privileges.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The functions of producers and workers test this before they call _check_caller. It is
+--         inlined and reads only the catalog cache, whereas that call would run a statement.
+--         One private function stands for all, because an application in the same schema may have
+--         overloaded a public name.
+create or replace function _is_open_to_public()
+returns boolean
+language sql
+stable
+return has_function_privilege('public', '_check_caller'::regproc, 'execute');
+
+comment on function _is_open_to_public is 'Private: returns whether PUBLIC may execute the queue''s functions, as after a restore without privileges.';
+
 -- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
 --
 -- Locks:  none.
@@ -5315,6 +5334,7 @@ begin
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
+    '_is_open_to_public()',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',
@@ -16940,6 +16960,9 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_group');
+  end if;
   perform _require_group_key(pause_group.group_key);
   until := _checked_pause_end(until, duration, clock);
   insert into group_setting as s (queue_id, group_key, paused_until)
@@ -19790,6 +19813,9 @@ declare
   messages jsonb[];
   message jsonb;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('deliver_outbox');
+  end if;
   perform _check_duration('dedup_for', dedup_for);
   if dedup_for = '0' then
     raise exception 'dedup_for must be positive' using errcode = '22023';
@@ -19894,6 +19920,9 @@ declare
   target queue;
   keys record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue');
+  end if;
   -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
   if not _is_valid_content(payload, headers, target.max_payload) then
@@ -20080,6 +20109,9 @@ declare
   new_items bigint[];
   ids bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_many');
+  end if;
   target := _find_queue(queue);
   if target.policy = 'standard' and options = '{}'
     and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
@@ -20293,6 +20325,9 @@ declare
   source constant queue := _find_queue(outbox);
   a job_request;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_outbox');
+  end if;
   if source.policy <> 'standard' then
     raise exception 'an outbox must have the policy standard'
       using errcode = 'JQ004', detail = format('queue "%s"', outbox);
@@ -20385,6 +20420,9 @@ declare
   detail text;
   hint text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_tree');
+  end if;
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
       using errcode = '22023',
@@ -21177,6 +21215,9 @@ declare
   acked job;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack');
+  end if;
   -- Check the result.
   if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
     raise exception 'result is too large: % bytes', octet_length(result::text)
@@ -21265,6 +21306,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_and_keep');
+  end if;
   perform _set_keep_done(array[job_id], array[token], array[keep_done], null);
   return ack(job_id, token, result);
 end
@@ -21322,6 +21366,9 @@ declare
   items loose_end[];
   children bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_many');
+  end if;
   -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
   if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
@@ -21436,6 +21483,9 @@ declare
   clock constant timestamptz := _now();
   announced integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('announce_stop');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
   with held as (
     select distinct u.id, u.token
@@ -21535,6 +21585,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter');
+  end if;
   return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
 end
 $$;
@@ -21589,6 +21642,9 @@ declare
   failed bigint[];
   last_errors text[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
@@ -21670,6 +21726,9 @@ set search_path from current
 as $$
 #variable_conflict use_column
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat');
+  end if;
   select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
   from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
   if outcome = 'progress too large' then
@@ -21741,6 +21800,9 @@ declare
   deadlines timestamptz[];
   too_large bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat_many');
+  end if;
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
     '{extends,progresses}');
@@ -21832,6 +21894,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release');
+  end if;
   return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
 end
 $$;
@@ -21881,6 +21946,9 @@ declare
   stamp timestamptz;
   done bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release_many');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
@@ -21969,6 +22037,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('require_lease');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -22039,6 +22110,9 @@ as $$
 declare
   held job;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('rerun_for_children');
+  end if;
   if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
     raise exception 'no argument may be null, and known must not be negative'
       using errcode = '22023';
@@ -22104,6 +22178,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry');
+  end if;
   return (
     select r.outcome
     from retry_many(array[job_id], array[token], array[error], array[delay]) r
@@ -22159,6 +22236,9 @@ declare
   failed record;
   retried bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
@@ -22253,6 +22333,9 @@ declare
   stored retry_state;
   failures integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_retry_state');
+  end if;
   if num_nulls(job_id, token, retries) > 0 or retries < 0 then
     raise exception 'job_id and token must not be null, and retries must be at least 0'
       using errcode = '22023';
@@ -24819,6 +24902,9 @@ declare
   lane bigint;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('publish');
+  end if;
   perform _check_topic(topic);
   perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
     timed => num_nonnulls(delay, run_at) > 0);
@@ -25570,6 +25656,9 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
+  if _is_open_to_public() then
+    perform _check_caller('begin_step');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -25733,6 +25822,9 @@ declare
   stored step_failure;
   is_wait boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('fail_step');
+  end if;
   if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
     raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
       using errcode = '22023';
@@ -26114,6 +26206,9 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
+  if _is_open_to_public() then
+    perform _check_caller('restart_attempts');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -26175,6 +26270,9 @@ as $$
 declare
   stored job_step;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_step');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -26254,6 +26352,9 @@ declare
   stored_id bigint;
   outcome text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal');
+  end if;
   perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
@@ -26338,6 +26439,9 @@ declare
   queue_id constant bigint := (_find_queue(queue)).id;
   holder bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal_by_external_id');
+  end if;
   perform _check_not_null('external_id', external_id);
   perform _check_step_name('name', name);
   outcome := 'gone';
@@ -26391,6 +26495,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for');
+  end if;
   select w.outcome, w.value, w.deadline into outcome, value, deadline
   from _wait(
     'wait_for', job_id, token, name, array[coalesce(signal, name)], timeout, null, false, '{}') w;
@@ -26460,6 +26567,9 @@ declare
   release constant jsonb := coalesce(nullif(options -> 'release', 'null'), 'true');
   beside constant jsonb := coalesce(nullif(options -> 'beside', 'null'), '[]');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_any');
+  end if;
   perform _check_options(case jsonb_typeof(options)
     when 'object' then options - '{sleep,release,beside}'::text[] else options end);
   if jsonb_typeof(sleep) <> 'boolean' then
@@ -26541,6 +26651,9 @@ declare
   saved jsonb;
   total bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_children');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -32650,6 +32763,9 @@ declare
   clock constant timestamptz := _now();
   task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('report_worker');
+  end if;
   if num_nulls(worker, stopped, every) > 0 then
     raise exception 'worker, stopped and every must not be null' using errcode = '22023';
   elsif length(instance) > 200 then
@@ -40979,6 +41095,9 @@ declare
   started constant bigint := (select s.last_value from last_sweep s);
   elapsed constant interval := _now() - to_timestamp(started / 1000.0);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('reserve_sweep');
+  end if;
   if (every > interval '0') is not true then
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';
@@ -41050,6 +41169,9 @@ declare
   queues_left boolean;
   unfinished boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep');
+  end if;
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
 
@@ -41143,6 +41265,9 @@ declare
   swept record;
   fired record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep_queue');
+  end if;
   perform _begin_sweep('sweep_queue', n);
   parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);
@@ -45561,6 +45686,9 @@ declare
   polled record;
   target queue;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_delay_ms');
+  end if;
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
       using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
@@ -45675,6 +45803,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues');
+  end if;
   return query select * from _poll_queues(queues, expects_commits => false);
 end
 $$;
@@ -45714,6 +45845,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues_expecting_commits');
+  end if;
   return query select * from _poll_queues(queues, expects_commits => true);
 end
 $$;
@@ -45782,6 +45916,9 @@ declare
   rank integer := 0;
   pause numeric;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_advice');
+  end if;
   select * into state from _advice_session_state();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 
@@ -45933,6 +46070,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_begin');
+  end if;
   perform pg_advisory_lock_shared(_idle_lock_key(target.id));
   return _channel(target.id);
 end
@@ -45979,6 +46119,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_end');
+  end if;
   if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
     raise exception 'this session is not waiting on the queue'
       using errcode = 'JQ004',
@@ -47400,6 +47543,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim');
+  end if;
   return query select * from _run_claim(queue, worker, n, visibility_timeout);
 end
 $$;
@@ -47451,6 +47597,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_group');
+  end if;
   return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
@@ -47495,6 +47644,9 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pop');
+  end if;
   -- The lease is fixed, because the queue's own could expire during this call.
   for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
@@ -47581,6 +47733,9 @@ declare
   commit_check_at timestamptz;
   next_claim record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('settle_and_claim');
+  end if;
   -- 1. Check the options. Unknown ones are rejected in stage 4.
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.

@@ -278,6 +278,37 @@ begin
 end
 $$;
 
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
+      or p.proname = 'enqueue' and c.name = 'sweep'
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
+  end if;
+end
+$$;
+
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void
 language plpgsql
@@ -1725,6 +1756,14 @@ begin
 end
 $$;
 
+create or replace function _is_open_to_public()
+returns boolean
+language sql
+stable
+return has_function_privilege('public', '_check_caller'::regproc, 'execute');
+
+comment on function _is_open_to_public is 'Private: returns whether PUBLIC may execute the queue''s functions, as after a restore without privileges.';
+
 create or replace function _job_option_names()
 returns text[]
 language sql
@@ -2271,6 +2310,7 @@ begin
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
+    '_is_open_to_public()',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',
@@ -4386,6 +4426,268 @@ return greatest(0, write_limit - _job_writes());
 
 comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
 
+create or replace function ack(job_id bigint, token bigint, result jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parent bigint;
+  ended job[];
+  acked job;
+  clock timestamptz;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('ack');
+  end if;
+  -- Check the result.
+  if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
+    raise exception 'result is too large: % bytes', octet_length(result::text)
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
+  end if;
+
+  -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
+  -- with history, a dedup key, jobs waiting for its slot, or links does that. Links that this
+  -- transaction has added set `linked` only at commit, so until then any job may have one.
+  delete from job j
+  where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
+  returning j.parent_id, case
+    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked) > 0
+      or _has_pending_link_flags()
+    then array[j] end
+  into parent, ended;
+  if not found then
+    -- A null argument matches no row, so a successful ack need not test for one.
+    if job_id is null or token is null then
+      raise exception 'job_id and token must not be null' using errcode = '22023';
+    end if;
+    return _lost_or_gone(job_id);
+  end if;
+
+  -- Finish the job. A plain job takes neither branch.
+  if ended is not null then
+    acked := ended[1];
+    if num_nonnulls(parent, acked.dedup_key, acked.awaited, acked.linked) > 0
+      or _has_pending_link_flags()
+    then
+      perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
+    else
+      -- The job needs only its history. A volatile argument would prevent inlining _history_row.
+      clock := _now();
+      insert into done_job select * from _history_row(acked, 'acked', result, clock);
+    end if;
+  elsif parent is not null then
+    -- An otherwise plain child only reports to its parent.
+    perform _record_link_outcome(array[job_id], 'acked', array[result]);
+  end if;
+  return 'acked';
+end
+$$;
+
+create or replace function ack_and_keep(
+  job_id bigint,
+  token bigint,
+  keep_done interval default null,
+  result jsonb default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_and_keep');
+  end if;
+  perform _set_keep_done(array[job_id], array[token], array[keep_done], null);
+  return ack(job_id, token, result);
+end
+$$;
+
+create or replace function ack_many(
+  job_ids bigint[],
+  tokens bigint[],
+  results jsonb[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  ids bigint[] := job_ids;
+  sorted_tokens bigint[] := tokens;
+  sorted_results jsonb[] := results;
+  may_have_new_links constant boolean := _has_pending_link_flags();
+  too_large bigint[];
+  removed record;
+  deleted bigint[];
+  ended job[];
+  items loose_end[];
+  children bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_many');
+  end if;
+  -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
+  if results is not null or not _is_valid_batch(job_ids, tokens) then
+    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
+    if cardinality(results) > _slice_size() then
+      return query select * from _ack_in_slices(job_ids, tokens, results);
+      return;
+    end if;
+  end if;
+
+  -- Sort by id, so that width_bucket, a binary search, finds the token and result of a job.
+  if cardinality(job_ids) > 1 and not _is_ascending(job_ids) then
+    select array_agg(s.id), array_agg(s.token),
+      array_agg(s.result) filter (where results is not null)
+    into ids, sorted_tokens, sorted_results
+    from (
+      select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
+      order by 1, 2
+    ) s;
+  end if;
+
+  -- Exclude the jobs whose result is too large. A null token matches no row.
+  if sorted_results is not null then
+    too_large := _oversized_results(ids, sorted_results);
+    sorted_tokens := array(
+      select case when u.id <> all (too_large) then u.token end
+      from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
+  end if;
+
+  -- Delete the jobs with a valid lease. Locking them first would write another WAL record for each,
+  -- and a DELETE for each kind of job would lock out of id order and deadlock with heartbeats.
+  -- The loop is faster for a small batch than aggregates, which are slow to initialize.
+  for removed in
+    delete from job j
+    where j.id = any (ids)
+      -- Without the subquery, width_bucket would copy the array for each row.
+      and sorted_tokens[width_bucket(j.id, (select ids))] = j.token
+      and j.lease_until > _now()
+    returning j.id, j.parent_id,
+      -- Returning the whole row reads the payload. Only history and links need it.
+      case when num_nonnulls(j.keep_done, j.linked) > 0 or may_have_new_links then j end as whole,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  loop
+    deleted := deleted || removed.id;
+    -- A plain job needs nothing more.
+    continue when num_nonnulls(removed.whole, removed.item, removed.parent_id) = 0;
+    -- IS NOT NULL would be false for a row with any null column.
+    if removed.whole is distinct from null then
+      ended := ended || removed.whole;
+    else
+      if removed.item is distinct from null then
+        items := items || removed.item;
+      end if;
+      if removed.parent_id is not null then
+        children := children || removed.id;
+      end if;
+    end if;
+  end loop;
+
+  -- Finish the jobs that have only a key, a slot or a parent, and then those with history or links.
+  if items is not null or children is not null then
+    perform _clean_up_acks(items, children, ids, sorted_results);
+  end if;
+  if ended is not null then
+    perform _finish_jobs(ended, 'acked', ids, sorted_results);
+  end if;
+
+  -- Report the outcomes in input order.
+  if cardinality(deleted) = cardinality(job_ids) then
+    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
+  else
+    return query
+    select * from _ack_remaining(job_ids, tokens, results, ids, sorted_tokens, deleted, too_large);
+  end if;
+end
+$$;
+
+create or replace function announce_stop(job_ids bigint[], tokens bigint[])
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  announced integer;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('announce_stop');
+  end if;
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  with held as (
+    select distinct u.id, u.token
+    from unnest(job_ids, tokens) u (id, token)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > clock offset 0
+    ) valid
+  ), inserted as (
+    -- The order keeps concurrent calls for the same leases from deadlocking.
+    insert into stopping_lease (job_id, token)
+    select h.id, h.token from held h order by h.id
+    on conflict do nothing
+  )
+  select count(*)::integer into announced from held;
+  return announced;
+end
+$$;
+
+create or replace function begin_step(job_id bigint, token bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if _is_open_to_public() then
+    perform _check_caller('begin_step');
+  end if;
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+  update step_failure f
+  set is_followed = true
+  where f.job_id = job_id and f.depth = 0 and f.is_final and not f.is_followed;
+  return 'begun';
+end
+$$;
+
 create or replace function claim(
   queue text,
   worker text,
@@ -4399,6 +4701,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim');
+  end if;
   return query select * from _run_claim(queue, worker, n, visibility_timeout);
 end
 $$;
@@ -4430,6 +4735,49 @@ Example:
   -- 2 | 1 | 1 | {"to": "bob@example.com"}
 $comment$;
 
+create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  limited_seconds numeric;
+  polled record;
+  target queue;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_delay_ms');
+  end if;
+  if max_ms is null or max_ms < 1 then
+    raise exception 'max_ms must be at least 1'
+      using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
+  end if;
+  if strpos(queue collate "C", '*') > 0 then
+    for polled in select * from poll_queues(array[queue]) loop
+      begin
+        max_ms := least(max_ms, case
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
+      exception when sqlstate 'JQ001' then
+        null;
+      end;
+    end loop;
+    return max_ms;
+  end if;
+
+  target := _find_queue(queue);
+  -- A late job is due, and the maintenance of one of the next claims will recover it. At a
+  -- limit, that claim could not start it.
+  if not target.paused and _has_late_jobs(target.id) then
+    limited_seconds := extract(epoch from _limited_until(target)) - extract(epoch from _now());
+    max_ms := least(max_ms, greatest(50, ceil(1000 * limited_seconds)))::integer;
+  end if;
+  return least((_next_claim(target)).delay_ms, max_ms)::integer;
+end
+$$;
+
 create or replace function claim_group(
   queue text,
   worker text,
@@ -4443,7 +4791,93 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_group');
+  end if;
   return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
+end
+$$;
+
+create or replace function dead_letter(job_id bigint, token bigint, error text default 'failed')
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter');
+  end if;
+  return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
+end
+$$;
+
+create or replace function dead_letter_many(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  failed bigint[];
+  last_errors text[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter_many');
+  end if;
+  -- Check and sort the batch.
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
+  batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from dead_letter_many(job_ids[i:last], tokens[i:last], errors[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  -- Lock the jobs that have a valid lease.
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
+  into failed, last_errors
+  from (
+    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
+    from job j
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+
+  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
+  perform _record_errors(failed, last_errors);
+  perform _dead_letter_jobs(failed, 'failed', last_errors);
+
+  -- Report the outcomes in input order.
+  return query
+  select u.ordinal, u.job_id,
+    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
 
@@ -4547,6 +4981,387 @@ begin
 end
 $$;
 
+create or replace function deliver_outbox(
+  queue text,
+  payloads jsonb[],
+  dedup_for interval default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target constant queue := _find_queue(queue);
+  kept_until timestamptz;
+  messages jsonb[];
+  message jsonb;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('deliver_outbox');
+  end if;
+  perform _check_duration('dedup_for', dedup_for);
+  if dedup_for = '0' then
+    raise exception 'dedup_for must be positive' using errcode = '22023';
+  elsif payloads is null or exists (
+    select from unnest(payloads) m
+    where (length(m ->> 'id') = 36 and m ?& '{payload,headers,options}') is not true)
+  then
+    raise exception 'payloads must come from jobs of enqueue_outbox' using errcode = '22023';
+  end if;
+  kept_until := _now() + _fixed_interval(coalesce(dedup_for, '1 day'));
+  with given as (
+    select distinct on (1) ('pgq.outbox:' || (u.body ->> 'id')) collate "C" as key, u.place
+    from unnest(payloads) with ordinality u (body, place)
+    order by 1, 2
+  ), received as (
+    insert into dedup as d (queue_id, key, job_id, until, sweep_at)
+    select target.id, g.key, _no_job(), kept_until,
+      date_trunc('minute', kept_until) + interval '2 min'
+    from given g
+    order by g.key
+    on conflict do nothing
+    returning d.key
+  )
+  select coalesce(array_agg(u.body order by u.place), '{}') into messages
+  from unnest(payloads) with ordinality u (body, place)
+  where u.place = any (array(select g.place from given g join received r on r.key = g.key));
+  perform _reserve_outbox_keys(target, messages);
+  foreach message in array messages loop
+    perform _call_enqueue(queue, _outbox_request(
+      message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
+  end loop;
+  return cardinality(messages)::bigint;
+end
+$$;
+
+create or replace function enqueue(
+  queue text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  options jsonb default '{}',
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  request job_request := row(
+    payload, coalesce(priority, 0), delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers,
+    nullif(options, '{}'))::job_request;
+  target queue;
+  keys record;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue');
+  end if;
+  -- Check. The inlined tests are cheap, and _check_job raises the specific error.
+  select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
+  if not _is_valid_content(payload, headers, target.max_payload) then
+    -- A missing queue has no max_payload, so it also fails this test.
+    target := _find_queue(queue);
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+  elsif priority <> 0 or delay is not null or run_at is not null then
+    if not _is_valid_position(priority, delay, run_at, _now()) then
+      perform _check_job(target, payload, headers, priority, delay, run_at);
+    end if;
+  end if;
+
+  -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  -- parent_id is not listed, because the insert checks the parent when it links the job.
+  if target.policy <> 'standard'
+    or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
+      retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
+      dedup_max_wait, depends_on, on_dead, request.options) > 0
+  then
+    -- Resolve the settings.
+    if request.options is not null then
+      target := _apply_job_options(target, request.options);
+    end if;
+    request := _resolve_request(target, request);
+
+    -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
+    if request.dedup_key is not null or request.options ? 'external_id' then
+      keys := _take_job_keys(target, request);
+      job_id := keys.job_id;
+      if keys.outcome <> 'inserted' then
+        outcome := keys.outcome;
+        return;
+      end if;
+    end if;
+  end if;
+
+  -- Insert the job with its links, and notify idle consumers.
+  job_id := _insert_new_job(target, request, job_id);
+  outcome := 'inserted';
+end
+$$;
+
+create or replace function enqueue_many(
+  queue text,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_keys text[] default null,
+  dedup_keys text[] default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  options jsonb default '{}'
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  items jsonb;
+  keys text[];
+  groups text[];
+  shared job_request;
+  holders bigint[];
+  new_items bigint[];
+  ids bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_many');
+  end if;
+  target := _find_queue(queue);
+  if target.policy = 'standard' and options = '{}'
+    and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
+    and num_nonnulls(priorities, delays, run_ats, headers, max_attempts, visibility_timeout,
+      expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
+      group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
+      on_dead) = 0
+  then
+    ids := _insert_plain_batch(target, payloads);
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+    return;
+  end if;
+
+  if payloads is null then
+    raise exception 'payloads must not be null'
+      using errcode = '22023',
+        hint = 'array_agg returns null for no rows. array(select ...) returns an empty array.';
+  end if;
+  if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
+    or array_ndims(payloads) <> 1
+    or array_lower(payloads, 1) <> 1
+  then
+    perform _check_arrays(
+      '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+      array[
+        _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+        _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+        _array_bounds(dedup_keys)]);
+  end if;
+  if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
+  then
+    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    if options <> '{}' then
+      if options -> 'items' is not null then
+        items := nullif(options -> 'items', 'null');
+        options := options - 'items';
+      end if;
+      target := _apply_job_options(target, options);
+      if options ->> 'external_id' is not null then
+        raise exception 'external_id cannot apply to a whole batch'
+          using errcode = '22023', hint = 'Give each job its own in items.';
+      elsif (items is null or dedup_keys is null) and options ?| '{dedup_aligned,dedup_offset}' then
+        perform _check_alignment(options, dedup_mode, dedup_for);
+        items := coalesce(items, to_jsonb(array_fill(null::jsonb, array[cardinality(payloads)])));
+      end if;
+    end if;
+  end if;
+  if num_nonnulls(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, group_keys, depends_on,
+    on_dead) > 0
+  then
+    if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
+      -- _apply_item checks the dedup options after each item has overridden them.
+      perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
+    else
+      perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+        group_keys);
+    end if;
+    perform _check_links(depends_on, on_dead);
+  end if;
+  if cardinality(payloads) = 0 and items is null then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
+      return query
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
+      return;
+    end if;
+
+    -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    perform _warn_of_failed_dependency(h) from unnest(holders) h
+    where depends_on is not null and h is not null;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
+    target := _find_queue(queue);
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+    end if;
+  end if;
+  if cardinality(payloads) > 0 then
+    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
+      if options ->> 'retry_for' is null then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      else
+        shared := _apply_retry_for(target, shared);
+      end if;
+    end if;
+    ids := _insert_new_batch(
+      target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _link_request(ids, shared);
+    end if;
+    if options <> '{}' then
+      perform _set_initial_state(ids, options);
+      perform _store_side_options(ids, options);
+    end if;
+  end if;
+  if new_items is null then
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+  else
+    return query
+    select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
+  end if;
+end
+$$;
+
+create or replace function enqueue_outbox(
+  outbox text,
+  queue text,
+  payload jsonb default '{}',
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  source constant queue := _find_queue(outbox);
+  a job_request;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_outbox');
+  end if;
+  if source.policy <> 'standard' then
+    raise exception 'an outbox must have the policy standard'
+      using errcode = 'JQ004', detail = format('queue "%s"', outbox);
+  end if;
+  perform _check_queue_name(queue);
+  options := coalesce(options, '{}');
+  a := _outbox_request(payload, headers, options);
+  perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
+  if options <> '{}' then
+    -- The queue of on_failure is in the database that receives the job.
+    perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
+    if options -> 'on_failure' <> 'null' then
+      perform _follow_up_request(options -> 'on_failure');
+    end if;
+    if options ->> 'retry_for' is not null then
+      perform _apply_retry_for(null, a);
+    end if;
+    options := options - 'delay'
+      || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
+  end if;
+  return (enqueue(
+    outbox,
+    jsonb_build_object(
+      'id', gen_random_uuid(), 'payload', payload, 'headers', headers, 'options', options),
+    a.priority,
+    headers => jsonb_build_object('queue', queue),
+    group_key => queue || ' ' || hashtextextended(
+      coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
+    max_attempts => _outbox_attempts(),
+    retry_max_delay => least(
+      _max_retry_delay(null, null, source),
+      greatest(source.retry_delay, '1 minute')))).job_id;
+end
+$$;
+
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -4570,6 +5385,9 @@ declare
   detail text;
   hint text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_tree');
+  end if;
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
       using errcode = '22023',
@@ -4621,6 +5439,242 @@ begin
 end
 $$;
 
+create or replace function fail_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  max_attempts integer,
+  exception_name text default null,
+  message text default null,
+  data jsonb default null,
+  error text default null,
+  out outcome text,
+  out attempts integer,
+  out delay interval,
+  out failure jsonb
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  stored step_failure;
+  is_wait boolean;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('fail_step');
+  end if;
+  if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
+    raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
+      using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  if not _fits(data, 65536) then
+    raise exception 'the data of the failure is too large'
+      using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
+  end if;
+
+  -- 1. Lock the job, to order the failures of concurrent steps. This mode does not conflict with
+  -- the lock of an open transaction that has saved a step.
+  select * into held from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  -- Steps and waits share their names. A step that already has a result cannot fail.
+  select s.signal is not null into is_wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if is_wait then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  elsif found then
+    outcome := 'saved';
+    return;
+  end if;
+
+  -- 2. Count the failure.
+  select * into stored from step_failure f
+  where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
+  for update;
+  if not found and (select count(*) from step_failure f where f.job_id = job_id) >= 1000 then
+    raise exception 'the job has too many steps that have failed'
+      using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
+  end if;
+  -- A final failure does not change, and each claim counts once, so the call is safe to repeat. The
+  -- condition in parentheses is null at the step's first failure.
+  if (stored.is_final or stored.token = token) is not true then
+    attempts := coalesce(stored.attempts, 0) + 1;
+    insert into step_failure as f (
+      job_id, token, failed_at, sweep_at, attempts, max_attempts, is_final, name, exception,
+      message, data)
+    values (
+      job_id, token, _now(), _now() + interval '10 minutes', attempts, max_attempts,
+      attempts >= max_attempts, name, left(exception_name, 200), left(message, 4000), data)
+    on conflict on constraint step_failure_pkey do update
+    set token = excluded.token, failed_at = excluded.failed_at, attempts = excluded.attempts,
+      max_attempts = excluded.max_attempts, is_final = excluded.is_final,
+      exception = excluded.exception, message = excluded.message, data = excluded.data
+    returning f.* into stored;
+    error := left(coalesce(
+      error, concat_ws(': ', format('step "%s"', name), exception_name, message)), 8192);
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = error where j.id = job_id;
+  end if;
+
+  -- 3. Return the final failure, or the job's backoff for the number of the step's attempts.
+  attempts := stored.attempts;
+  if stored.is_final then
+    outcome := 'failed';
+    failure := _step_failure_value(stored);
+    return;
+  end if;
+  outcome := 'retry';
+  select _backoff(
+    attempts,
+    coalesce(held.retry_backoff, q.retry_backoff),
+    coalesce(held.retry_factor, q.retry_factor),
+    coalesce(held.retry_delay, q.retry_delay),
+    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
+    coalesce(held.retry_jitter, q.retry_jitter))
+  into delay
+  from queue q
+  where q.version = held.settings;
+end
+$$;
+
+create or replace function heartbeat(
+  job_id bigint,
+  token bigint,
+  extend interval default null,
+  progress jsonb default null,
+  out outcome text,
+  out lease_until timestamptz,
+  out observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat');
+  end if;
+  select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
+  from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
+  if outcome = 'progress too large' then
+    raise exception 'progress is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = format(
+          'progress has %s bytes as JSON text; the limit is 65536.', octet_length(progress::text));
+  end if;
+end
+$$;
+
+create or replace function heartbeat_many(
+  job_ids bigint[],
+  tokens bigint[],
+  extends interval[] default null,
+  progresses jsonb[] default null
+)
+returns table (
+  ordinal bigint,
+  job_id bigint,
+  outcome text,
+  lease_until timestamptz,
+  observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  done bigint[];
+  deadlines timestamptz[];
+  too_large bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat_many');
+  end if;
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
+    '{extends,progresses}');
+  perform _check_lease('extend', e) from unnest(extends) e;
+  too_large := array(
+    select u.id from unnest(job_ids, progresses) u (id, progress)
+    where octet_length(u.progress::text) > 65536);
+  batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
+      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  with updated as (
+    update job j
+    set lease_until = least(
+        clock + coalesce(
+          _fixed_interval(extends[_input_index(j.id, batch.ids, batch.indexes)]),
+          j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)),
+        (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
+      progress = coalesce(
+        progresses[_input_index(j.id, batch.ids, batch.indexes)], j.progress)
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+      and j.id <> all (too_large)
+    returning j.id, j.lease_until, (
+      -- The subquery sees the lease as it was before the update.
+      select _record_start(o.id, o.token, s.started_at)
+      from job o, _attempt_start(o) s
+      where o.id = j.id
+        and not exists (
+          select from attempt_start x where x.job_id = j.id and x.token = j.token offset 0))
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
+  into done, deadlines
+  from updated u;
+
+  return query
+  select u.ordinal, u.job_id,
+    case when _is_in_sorted(u.job_id, done) then 'extended'
+      when u.job_id = any (too_large) then 'progress too large'
+      else _lost_or_gone(u.job_id) end,
+    case when _is_in_sorted(u.job_id, done)
+      then deadlines[width_bucket(u.job_id, done)] end,
+    clock
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
 create or replace function min_client_version()
 returns text
 language plpgsql
@@ -4643,6 +5697,37 @@ Example:
   -- 0.12.0
 $comment$;
 
+create or replace function pause_group(
+  queue text,
+  group_key text,
+  until timestamptz default null,
+  duration interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_group');
+  end if;
+  perform _require_group_key(pause_group.group_key);
+  until := _checked_pause_end(until, duration, clock);
+  insert into group_setting as s (queue_id, group_key, paused_until)
+  select target.id, pause_group.group_key, until
+  where until > clock
+  on conflict (queue_id, group_key) do update set paused_until = excluded.paused_until
+  where s.paused_until is null or s.paused_until < excluded.paused_until;
+  return found;
+end
+$$;
+
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql
@@ -4661,6 +5746,36 @@ begin
 end
 $$;
 
+create or replace function poll_queues(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues');
+  end if;
+  return query select * from _poll_queues(queues, expects_commits => false);
+end
+$$;
+
+create or replace function poll_queues_expecting_commits(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues_expecting_commits');
+  end if;
+  return query select * from _poll_queues(queues, expects_commits => true);
+end
+$$;
+
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -4673,6 +5788,9 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pop');
+  end if;
   -- The lease is fixed, because the queue's own could expire during this call.
   for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
@@ -4682,6 +5800,114 @@ begin
   if cardinality(job_ids) > 0 then
     perform ack_many(job_ids, tokens);
   end if;
+end
+$$;
+
+create or replace function publish(
+  topic text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  group_key text default null,
+  headers jsonb default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  expires_in interval default null,
+  strict boolean default false,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  queue_ids bigint[];
+  has_remote boolean;
+  targets queue[];
+  target queue;
+  lane bigint;
+  clock timestamptz;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('publish');
+  end if;
+  perform _check_topic(topic);
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    timed => num_nonnulls(delay, run_at) > 0);
+  perform _check_group(group_key);
+  perform _check_duration('expires_in', expires_in);
+  if strict is null then
+    raise exception 'strict must not be null' using errcode = '22023';
+  end if;
+  priority := coalesce(priority, 0);
+  headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
+
+  select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+  from _subscribers(topic) r;
+  if has_remote then
+    perform _reject_remote_topic(topic);
+  end if;
+  targets := array(
+    select q
+    from (select distinct unnest(queue_ids)) r (queue_id)
+    cross join lateral (
+      select v from queue v where v.id = r.queue_id and v.current offset 0
+    ) c (q)
+    order by r.queue_id);
+  if options <> '{}' then
+    perform _apply_job_options(null, options) where cardinality(targets) = 0;
+    targets := array(select _apply_job_options(t, options) from unnest(targets) t);
+    perform _check_alignment(options, dedup_mode, dedup_for);
+  end if;
+  -- Validate against the smallest max_payload, and even if no queue is subscribed.
+  select * into target from unnest(targets) t order by t.max_payload limit 1;
+  perform _check_job(target, payload, headers, priority, delay, run_at);
+  if strict and cardinality(targets) = 0 then
+    raise exception 'no queue has subscribed to the topic'
+      using errcode = 'JQ004',
+        detail = format('topic "%s"', topic),
+        hint = 'Subscribe a queue, or publish without strict.';
+  end if;
+  if dedup_key is not null or coalesce(options - 'keep_done', '{}') <> '{}'
+    or exists (select from unnest(targets) t where t.policy <> 'standard')
+  then
+    return _publish_each(targets, row(
+      payload, priority, delay, run_at, null, null, expires_in, null, null, null, null, null,
+      group_key, dedup_key, dedup_mode, dedup_for, dedup_max_wait, null, null, null, headers,
+      options)::job_request);
+  end if;
+
+  foreach target in array targets loop
+    lane := _lane_id(target.id, priority);
+    clock := _register_producer(lane);
+    if priority <> 0 or group_key is not null then
+      perform _add_lane(lane, ordered => group_key is not null);
+    end if;
+  end loop;
+  run_at := case when delay is null then greatest(clock, run_at)
+    else clock + _fixed_interval(delay) end;
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+    headers, payload
+  )
+  select _lane_id(t.id, priority), run_at, clock, t.version,
+    case when group_key is not null then _turn_queued() end,
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in),
+    t.keep_done, group_key, headers, payload
+  from unnest(targets) t;
+  if run_at < clock + interval '1 minute' then
+    perform _notify_of_jobs(t.id,
+      can_start => run_at <= clock, is_blocked => _is_held_back(t, group_key))
+    from unnest(targets) t
+    where not _no_idle_consumer(t.id);
+  end if;
+  return cardinality(targets)::bigint;
 end
 $$;
 
@@ -4796,6 +6022,352 @@ begin
 end
 $$;
 
+create or replace function release(job_id bigint, token bigint, delay interval default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('release');
+  end if;
+  return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
+end
+$$;
+
+create or replace function release_many(
+  job_ids bigint[],
+  tokens bigint[],
+  delays interval[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  stamp timestamptz;
+  done bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('release_many');
+  end if;
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
+  perform _check_duration('delay', d) from unnest(delays) d;
+  batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from release_many(job_ids[i:last], tokens[i:last], delays[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  stamp := _register_job_lanes(batch.ids);
+  with updated as (
+    update job j
+    set run_at = stamp
+        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
+      attempt = j.attempt - 1,
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+    returning j.id
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  perform _notify_job_queues(done);
+
+  return query
+  select u.ordinal, u.job_id,
+    case when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id) end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
+create or replace function report_worker(
+  worker text,
+  queues text[],
+  instance text default null,
+  seq bigint default null,
+  host text default null,
+  pid bigint default null,
+  version text default null,
+  concurrency integer default null,
+  running integer default null,
+  counts jsonb default null,
+  problem text default null,
+  stopped boolean default false,
+  every interval default '10 seconds',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_worker');
+  end if;
+  if num_nulls(worker, stopped, every) > 0 then
+    raise exception 'worker, stopped and every must not be null' using errcode = '22023';
+  elsif length(instance) > 200 then
+    raise exception 'instance has % characters but the limit is 200', length(instance)
+      using errcode = '22023';
+  elsif seq is not null and instance is null then
+    raise exception 'seq requires instance'
+      using errcode = '22023', hint = 'Choose a random instance each time the worker starts.';
+  elsif least(concurrency, running) < 0 then
+    raise exception 'concurrency and running must be at least 0, not %', least(concurrency, running)
+      using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _check_counts(counts);
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - 'task_counts' else options end);
+  perform _check_task_counts(task_counts);
+  perform _require_read_committed('report_worker');
+
+  insert into worker_report as w (
+    instance, seq, worker, host, pid, version, queues, concurrency, running, problem, stopped,
+    first_seen_at, last_seen_at, silent_at, busy_since
+  )
+  values (
+    coalesce(instance, left(worker, 200)), seq, worker, left(host, 255), pid, left(version, 200),
+    queues, concurrency, running, left(problem, 1000), stopped, clock, clock,
+    clock + 3.5 * _fixed_interval(every), case when running > 0 then clock end
+  )
+  on conflict on constraint worker_report_pkey do update
+  set seq = coalesce(excluded.seq, w.seq),
+    worker = excluded.worker,
+    host = excluded.host,
+    pid = excluded.pid,
+    version = excluded.version,
+    concurrency = excluded.concurrency,
+    running = excluded.running,
+    problem = excluded.problem,
+    stopped = excluded.stopped,
+    last_seen_at = excluded.last_seen_at,
+    silent_at = excluded.silent_at,
+    -- Keeping the stored value avoids writing a long list to the TOAST table again.
+    queues = case when w.queues = excluded.queues then w.queues else excluded.queues end,
+    busy_since = case
+      when counts @? '$.* ? (@.completed > 0 || @.retried > 0 || @.dead > 0 || @.runs > 0)'
+        then excluded.busy_since
+      when running > 0 then coalesce(w.busy_since, clock)
+    end
+  where (excluded.seq > w.seq) is not false;
+  if not found then
+    return false;
+  end if;
+  perform _add_to_series(q.id, clock, c.value)
+  from jsonb_each(counts) c
+  cross join lateral (
+    select v.id from queue v where v.name = c.key collate "C" and v.current offset 0
+  ) q
+  where c.value @? '$.* ? (@ > 0)';
+  perform _add_to_tasks(q.id, clock, coalesce(t.value, jsonb_build_object('', counts -> k.name)))
+  from (select jsonb_object_keys(counts) union select jsonb_object_keys(task_counts)) k (name)
+  cross join lateral (select task_counts -> k.name) t (value)
+  cross join lateral (
+    select v.id from queue v where v.name = k.name collate "C" and v.current offset 0
+  ) q;
+  perform _sample_queues();
+  return true;
+end
+$$;
+
+create or replace function require_lease(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('require_lease');
+  end if;
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform
+  from job j
+  where j.id = require_lease.job_id
+    and j.token = require_lease.token
+    and j.lease_until > _now()
+  for key share;
+  if found then
+    return;
+  end if;
+  if _lost_or_gone(job_id) = 'gone' then
+    raise exception 'no such job'
+      using errcode = 'JQ003',
+        detail = format('job %s', job_id),
+        hint = 'The job is done, cancelled or dead. Roll back the transaction.';
+  end if;
+  raise exception 'the lease is lost'
+    using errcode = 'JQ002',
+      detail = format('job %s, token %s', job_id, token),
+      hint = 'The lease has expired or the job was claimed again. Roll back the transaction.';
+end
+$$;
+
+create or replace function rerun_for_children(
+  job_id bigint,
+  token bigint,
+  known bigint default 0,
+  seen bigint[] default '{}'
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('rerun_for_children');
+  end if;
+  if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
+    raise exception 'no argument may be null, and known must not be negative'
+      using errcode = '22023';
+  end if;
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    return _lost_or_gone(job_id);
+  elsif not exists (
+    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
+    except
+    select unnest(seen))
+  then
+    return 'none';
+  end if;
+  delete from job j where j.id = job_id;
+  held.attempt := 0;
+  held.last_error := null;
+  perform _reinsert_parents(array[held]);
+  return 'acked';
+end
+$$;
+
+create or replace function reserve_sweep(every interval default '1 minute')
+returns interval
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  started constant bigint := (select s.last_value from last_sweep s);
+  elapsed constant interval := _now() - to_timestamp(started / 1000.0);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('reserve_sweep');
+  end if;
+  if (every > interval '0') is not true then
+    raise exception 'every is % but must be positive', coalesce(every::text, 'null')
+      using errcode = '22023';
+  end if;
+  -- A negative value means that the last sweep left work undone, and a start in the future that the
+  -- clock was set back. Both make a sweep due.
+  if started > 0 and elapsed >= interval '0' and elapsed < every then
+    return every - elapsed;
+  end if;
+  -- The lock selects one of the callers that read the same value. That caller changes the value, so
+  -- its lock does not affect the next turn even if its transaction stays open.
+  if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
+    return every;
+  end if;
+  -- Another caller may have taken the turn and released the lock since the first read.
+  if started <> (select s.last_value from last_sweep s) then
+    return every;
+  end if;
+  perform _record_sweep();
+  return interval '0';
+end
+$$;
+
+create or replace function restart_attempts(job_id bigint, token bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if _is_open_to_public() then
+    perform _check_caller('restart_attempts');
+  end if;
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  update job j
+  set attempt = 1
+  where j.id = job_id and j.token = token and j.lease_until > _now();
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+  delete from suspect s where s.job_id = job_id;
+  return 'restarted';
+end
+$$;
+
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -4865,6 +6437,101 @@ begin
 end
 $$;
 
+create or replace function retry(
+  job_id bigint,
+  token bigint,
+  error text default null,
+  delay interval default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('retry');
+  end if;
+  return (
+    select r.outcome
+    from retry_many(array[job_id], array[token], array[error], array[delay]) r
+  );
+end
+$$;
+
+create or replace function retry_many(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[] default null,
+  delays interval[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  failed record;
+  retried bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('retry_many');
+  end if;
+  -- Check and sort the batch.
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
+  perform _check_duration('delay', d) from unnest(delays) d;
+  batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from retry_many(job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
+  -- could deadlock with heartbeat_many.
+  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
+
+  -- Dead-letter the jobs that have used their last attempt.
+  if failed.exhausted_ids is not null then
+    perform _dead_letter_jobs(
+      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
+  end if;
+
+  -- Schedule the jobs that remain, and notify idle consumers.
+  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
+  perform _notify_job_queues(retried);
+
+  -- Report the outcomes in input order.
+  return query
+  select u.ordinal, u.job_id,
+    case
+      when _is_in_sorted(u.job_id, retried) then 'retried'
+      when u.job_id = any (failed.exhausted_ids) then 'dead'
+      else _lost_or_gone(u.job_id)
+    end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
 create or replace function save_retry_state(
   job_id bigint,
   token bigint,
@@ -4889,6 +6556,9 @@ declare
   stored retry_state;
   failures integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_retry_state');
+  end if;
   if num_nulls(job_id, token, retries) > 0 or retries < 0 then
     raise exception 'job_id and token must not be null, and retries must be at least 0'
       using errcode = '22023';
@@ -4935,6 +6605,58 @@ begin
   on conflict on constraint retry_state_pkey do update
   set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
   return 'saved';
+end
+$$;
+
+create or replace function save_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  inout value jsonb default null,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  stored job_step;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('save_step');
+  end if;
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform from job j
+  -- test point: step lease check
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for key share;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    value := null;
+    return;
+  end if;
+  value := coalesce(value, 'null');
+  if _insert_step(job_id, false, name, value) then
+    outcome := 'saved';
+    return;
+  end if;
+  select * into stored from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if stored.signal is not null then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := 'existing';
+  value := stored.value;
 end
 $$;
 
@@ -5011,6 +6733,9 @@ declare
   commit_check_at timestamptz;
   next_claim record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('settle_and_claim');
+  end if;
   -- 1. Check the options. Unknown ones are rejected in stage 4.
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
@@ -5110,6 +6835,95 @@ begin
 end
 $$;
 
+create or replace function signal(job_id bigint, name text, value jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  live boolean;
+  stored_id bigint;
+  outcome text;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('signal');
+  end if;
+  perform _check_not_null('job_id', job_id);
+  perform _check_step_name('name', name);
+  perform _apply_job_replacement(job_id);
+  loop
+    select (j.expires_at <= _now()) is not true into live
+    -- test point: signal lock
+    from job j where j.id = job_id for key share;
+    exit when found;
+    perform from dead_job d where d.id = job_id for key share;
+    exit when found;
+    stored_id := coalesce(
+      (select j.id from job j where j.id = job_id),
+      (select d.id from dead_job d where d.id = job_id),
+      _letter_of(job_id));
+    if stored_id is null then
+      return 'gone';
+    elsif stored_id <> job_id then
+      outcome := signal(stored_id, name, value);
+      if outcome <> 'gone' then
+        return outcome;
+      end if;
+    end if;
+  end loop;
+
+  if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
+    return 'duplicate';
+  elsif live and exists (
+    select from _open_waits(job_id) w where name collate "C" = any (w.signals) and not w.abandoned)
+  then
+    perform _wake_job(job_id);
+    return 'delivered';
+  end if;
+  return 'stored';
+end
+$$;
+
+create or replace function signal_by_external_id(
+  queue text,
+  external_id text,
+  name text,
+  value jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  queue_id constant bigint := (_find_queue(queue)).id;
+  holder bigint;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('signal_by_external_id');
+  end if;
+  perform _check_not_null('external_id', external_id);
+  perform _check_step_name('name', name);
+  outcome := 'gone';
+  loop
+    holder := _external_id_holder(queue_id, external_id);
+    exit when holder is null or holder = job_id;
+    job_id := holder;
+    outcome := signal(job_id, name, value);
+    exit when outcome <> 'gone';
+  end loop;
+end
+$$;
+
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -5134,6 +6948,9 @@ declare
   queues_left boolean;
   unfinished boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep');
+  end if;
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
 
@@ -5223,6 +7040,9 @@ declare
   swept record;
   fired record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep_queue');
+  end if;
   perform _begin_sweep('sweep_queue', n);
   parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);
@@ -5235,6 +7055,265 @@ begin
   return query
   select 'unfinished', n::bigint
   where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
+end
+$$;
+
+create or replace function wait_advice()
+returns table (poll_ms integer, valid_ms integer)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  -- Times are in seconds, and rates in transactions per second.
+  sample_pause constant numeric := 0.05;
+  polling_pause constant numeric := 0.5;
+  quiet_pause constant numeric := 1.0;
+  first_polling constant numeric := 2.0;
+  forget_polling_after constant numeric := 30.0;
+  max_total_wait constant numeric := 1.0;
+  idle_rate constant numeric := 10.0;
+  waiters_after_polling constant integer := 4;
+  min_poll_ms constant integer := 10;
+  -- A consumer of any rank may be the only one of its queue.
+  max_poll_ms constant integer := 100;
+
+  clock constant timestamptz := _now();
+  asked_at constant numeric := extract(epoch from clock);
+  polling_key constant bigint := _polling_lock_key(clock);
+  sampling_key constant bigint := _sampling_lock_key(floor(asked_at / sample_pause)::bigint);
+  state record;
+  rate numeric;
+  waiters integer;
+  follows_silence boolean;
+  has_just_polled boolean;
+  should_poll boolean;
+  rank integer := 0;
+  pause numeric;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_advice');
+  end if;
+  select * into state from _advice_session_state();
+  rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
+
+  if (abs(asked_at - state.polled_until) < forget_polling_after) is not true then
+    state.polled_since := asked_at;
+  end if;
+
+  -- 1. End the polling that this session has begun or followed.
+  if state.held_key <> polling_key
+    or asked_at >= state.held_until
+    or (asked_at >= state.counted_at + polling_pause
+      and state.held_key is not null
+      -- Commits that stalled have left a contended_rate of zero.
+      and rate < greatest(state.contended_rate / 2, idle_rate))
+  then
+    perform _release_advice_lock();
+    state.held_key := null;
+    state.held_until := null;
+    state.contended_rate := null;
+  end if;
+  should_poll := state.held_key is not null or not _lock_is_shareable(polling_key);
+  if not should_poll and state.rank_key is not null then
+    perform _release_advice_lock();
+    state.rank_key := null;
+  end if;
+
+  -- 2. Look for contention.
+  if not should_poll then
+    follows_silence := (asked_at - state.asked_at between 0 and 2 * quiet_pause) is not true;
+    if follows_silence then
+      state.sampled_since := asked_at;
+      state.waited := null;
+    end if;
+    -- The size of pg_locks grows with the consumers and their queues, so only one consumer reads it
+    -- in each sample_pause. One that has found waiters continues, to add up their waits.
+    if state.waited is not null then
+      waiters := _notify_waiters();
+    elsif follows_silence then
+      -- A session that rarely asks needs no lock, which would cost another read of pg_locks.
+      waiters := case when _lock_is_free(sampling_key) then _notify_waiters() else 0 end;
+    elsif _try_advice_lock(sampling_key) then
+      waiters := _notify_waiters();
+    else
+      waiters := 0;
+    end if;
+    has_just_polled := abs(asked_at - state.polled_until) < polling_pause;
+    state.waited := case
+      when waiters = 0 then null
+      -- One sample does not show that the wait lasts.
+      when state.waited is null then 0
+      else state.waited + waiters * least(asked_at - state.asked_at, sample_pause) end;
+
+    -- Just after polling, the load has probably continued, so one sample is enough.
+    if state.waited >= max_total_wait or (has_just_polled and waiters >= waiters_after_polling) then
+      should_poll := true;
+      if _try_advice_lock(polling_key) then
+        state.held_key := polling_key;
+        state.contended_rate := rate;
+        -- The cause may be a short stall of commits, whose end does not lower the rate.
+        state.held_until :=
+          asked_at + greatest(first_polling, 2 * (asked_at - state.polled_since));
+      end if;
+    end if;
+  end if;
+
+  -- 3. Answer.
+  if should_poll then
+    -- A follower keeps its rank unless a lower one is free. Those at max_poll_ms need no lock.
+    if state.held_key is null then
+      loop
+        rank := rank + 1;
+        if min_poll_ms << rank >= max_poll_ms then
+          state.rank_key := null;
+          exit;
+        elsif state.rank_key = _rank_lock_key(clock, rank) then
+          exit;
+        elsif _try_advice_lock(_rank_lock_key(clock, rank)) then
+          state.rank_key := _rank_lock_key(clock, rank);
+          exit;
+        end if;
+      end loop;
+    end if;
+    poll_ms := least(min_poll_ms << rank, max_poll_ms);
+    pause := least(polling_pause, extract(epoch from _polling_period_end(clock) - clock));
+    state.polled_until := asked_at + pause;
+    state.sampled_since := state.polled_until;
+    state.waited := null;
+  else
+    pause := case
+      when has_just_polled then 0.01
+      when waiters > 0 then sample_pause
+      -- Notifications that have just begun may be the start of a flood, so the pause grows slowly.
+      else least(greatest(asked_at - state.sampled_since, sample_pause), quiet_pause) end;
+  end if;
+  valid_ms := ceil(1000 * pause)::integer;
+
+  -- 4. Begin a new measurement of the rate at the first waiters, and after each polling_pause of
+  -- polling. Just after polling, the old one continues, because a single sample gives no rate.
+  if (state.waited = 0 and has_just_polled is not true)
+    or (should_poll and (asked_at < state.counted_at + polling_pause) is not true)
+  then
+    state.counted_at := asked_at;
+    state.counted := _ended_transactions();
+  end if;
+  state.asked_at := asked_at;
+  perform _set_advice_state(to_jsonb(state));
+  return next;
+end
+$$;
+
+create or replace function wait_begin(queue text)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_begin');
+  end if;
+  perform pg_advisory_lock_shared(_idle_lock_key(target.id));
+  return _channel(target.id);
+end
+$$;
+
+create or replace function wait_end(queue text)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set client_min_messages = error
+as $$
+declare
+  target constant queue := _find_queue(queue);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_end');
+  end if;
+  if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
+    raise exception 'this session is not waiting on the queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Call wait_begin first, once for each wait_end, in the same session.';
+  end if;
+end
+$$;
+
+create or replace function wait_for(
+  job_id bigint,
+  token bigint,
+  name text,
+  timeout interval default null,
+  signal text default null,
+  out outcome text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for');
+  end if;
+  select w.outcome, w.value, w.deadline into outcome, value, deadline
+  from _wait(
+    'wait_for', job_id, token, name, array[coalesce(signal, name)], timeout, null, false, '{}') w;
+end
+$$;
+
+create or replace function wait_for_any(
+  job_id bigint,
+  token bigint,
+  name text,
+  signals text[],
+  timeout interval default null,
+  until timestamptz default null,
+  options jsonb default '{}',
+  out outcome text,
+  out signal text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  sleep constant jsonb := coalesce(nullif(options -> 'sleep', 'null'), 'false');
+  release constant jsonb := coalesce(nullif(options -> 'release', 'null'), 'true');
+  beside constant jsonb := coalesce(nullif(options -> 'beside', 'null'), '[]');
+begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_any');
+  end if;
+  perform _check_options(case jsonb_typeof(options)
+    when 'object' then options - '{sleep,release,beside}'::text[] else options end);
+  if jsonb_typeof(sleep) <> 'boolean' then
+    raise exception 'option "sleep" must be a boolean' using errcode = '22023';
+  elsif jsonb_typeof(release) <> 'boolean' then
+    raise exception 'option "release" must be a boolean' using errcode = '22023';
+  elsif jsonb_typeof(beside) <> 'array' then
+    raise exception 'option "beside" must be an array' using errcode = '22023';
+  elsif jsonb_array_length(beside) > 1000
+    or exists (select from jsonb_array_elements(beside) e where jsonb_typeof(e) <> 'string')
+  then
+    raise exception 'option "beside" must have at most 1000 strings' using errcode = '22023';
+  end if;
+  select * into outcome, signal, value, deadline
+  from _wait(
+    'wait_for_any', job_id, token, name, signals, timeout, until, sleep::boolean,
+    case when release::boolean then array(select jsonb_array_elements_text(beside)) end);
 end
 $$;
 
@@ -5260,6 +7339,9 @@ declare
   saved jsonb;
   total bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_children');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;

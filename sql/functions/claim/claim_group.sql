@@ -18,6 +18,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_group');
+  end if;
   return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;

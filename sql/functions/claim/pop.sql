@@ -15,6 +15,9 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pop');
+  end if;
   -- The lease is fixed, because the queue's own could expire during this call.
   for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;

@@ -21,6 +21,9 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_group');
+  end if;
   perform _require_group_key(pause_group.group_key);
   until := _checked_pause_end(until, duration, clock);
   insert into group_setting as s (queue_id, group_key, paused_until)

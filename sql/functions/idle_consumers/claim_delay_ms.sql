@@ -14,6 +14,9 @@ declare
   polled record;
   target queue;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_delay_ms');
+  end if;
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
       using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');

@@ -10,6 +10,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues_expecting_commits');
+  end if;
   return query select * from _poll_queues(queues, expects_commits => true);
 end
 $$;

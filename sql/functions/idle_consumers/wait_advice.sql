@@ -45,6 +45,9 @@ declare
   rank integer := 0;
   pause numeric;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_advice');
+  end if;
   select * into state from _advice_session_state();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 

@@ -17,6 +17,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_begin');
+  end if;
   perform pg_advisory_lock_shared(_idle_lock_key(target.id));
   return _channel(target.id);
 end

@@ -13,6 +13,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_end');
+  end if;
   if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
     raise exception 'this session is not waiting on the queue'
       using errcode = 'JQ004',

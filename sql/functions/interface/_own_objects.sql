@@ -43,6 +43,7 @@ begin
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
+    '_is_open_to_public()',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',

@@ -13,6 +13,9 @@ declare
   started constant bigint := (select s.last_value from last_sweep s);
   elapsed constant interval := _now() - to_timestamp(started / 1000.0);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('reserve_sweep');
+  end if;
   if (every > interval '0') is not true then
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';

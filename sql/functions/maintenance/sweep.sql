@@ -30,6 +30,9 @@ declare
   queues_left boolean;
   unfinished boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep');
+  end if;
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
 

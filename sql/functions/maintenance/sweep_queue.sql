@@ -20,6 +20,9 @@ declare
   swept record;
   fired record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep_queue');
+  end if;
   perform _begin_sweep('sweep_queue', n);
   parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);

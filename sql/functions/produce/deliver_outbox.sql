@@ -22,6 +22,9 @@ declare
   messages jsonb[];
   message jsonb;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('deliver_outbox');
+  end if;
   perform _check_duration('dedup_for', dedup_for);
   if dedup_for = '0' then
     raise exception 'dedup_for must be positive' using errcode = '22023';

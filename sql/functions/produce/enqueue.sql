@@ -44,6 +44,9 @@ declare
   target queue;
   keys record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue');
+  end if;
   -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
   if not _is_valid_content(payload, headers, target.max_payload) then

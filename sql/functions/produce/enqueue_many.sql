@@ -44,6 +44,9 @@ declare
   new_items bigint[];
   ids bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_many');
+  end if;
   target := _find_queue(queue);
   if target.policy = 'standard' and options = '{}'
     and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1

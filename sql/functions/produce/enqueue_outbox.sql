@@ -24,6 +24,9 @@ declare
   source constant queue := _find_queue(outbox);
   a job_request;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_outbox');
+  end if;
   if source.policy <> 'standard' then
     raise exception 'an outbox must have the policy standard'
       using errcode = 'JQ004', detail = format('queue "%s"', outbox);

@@ -28,6 +28,9 @@ declare
   detail text;
   hint text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_tree');
+  end if;
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
       using errcode = '22023',

@@ -20,6 +20,9 @@ declare
   acked job;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack');
+  end if;
   -- Check the result.
   if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
     raise exception 'result is too large: % bytes', octet_length(result::text)

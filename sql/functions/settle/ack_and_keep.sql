@@ -15,6 +15,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_and_keep');
+  end if;
   perform _set_keep_done(array[job_id], array[token], array[keep_done], null);
   return ack(job_id, token, result);
 end

@@ -31,6 +31,9 @@ declare
   items loose_end[];
   children bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_many');
+  end if;
   -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
   if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');

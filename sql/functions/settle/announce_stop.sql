@@ -17,6 +17,9 @@ declare
   clock constant timestamptz := _now();
   announced integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('announce_stop');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
   with held as (
     select distinct u.id, u.token

@@ -10,6 +10,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter');
+  end if;
   return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
 end
 $$;

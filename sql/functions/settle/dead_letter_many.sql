@@ -25,6 +25,9 @@ declare
   failed bigint[];
   last_errors text[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);

@@ -18,6 +18,9 @@ set search_path from current
 as $$
 #variable_conflict use_column
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat');
+  end if;
   select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
   from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
   if outcome = 'progress too large' then

@@ -35,6 +35,9 @@ declare
   deadlines timestamptz[];
   too_large bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat_many');
+  end if;
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
     '{extends,progresses}');

@@ -10,6 +10,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release');
+  end if;
   return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
 end
 $$;

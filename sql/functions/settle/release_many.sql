@@ -26,6 +26,9 @@ declare
   stamp timestamptz;
   done bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release_many');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);

@@ -19,6 +19,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('require_lease');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;

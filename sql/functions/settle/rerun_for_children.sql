@@ -23,6 +23,9 @@ as $$
 declare
   held job;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('rerun_for_children');
+  end if;
   if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
     raise exception 'no argument may be null, and known must not be negative'
       using errcode = '22023';

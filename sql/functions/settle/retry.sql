@@ -15,6 +15,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry');
+  end if;
   return (
     select r.outcome
     from retry_many(array[job_id], array[token], array[error], array[delay]) r

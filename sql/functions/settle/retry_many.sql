@@ -26,6 +26,9 @@ declare
   failed record;
   retried bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');

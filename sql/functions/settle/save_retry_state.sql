@@ -27,6 +27,9 @@ declare
   stored retry_state;
   failures integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_retry_state');
+  end if;
   if num_nulls(job_id, token, retries) > 0 or retries < 0 then
     raise exception 'job_id and token must not be null, and retries must be at least 0'
       using errcode = '22023';

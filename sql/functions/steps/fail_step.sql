@@ -32,6 +32,9 @@ declare
   stored step_failure;
   is_wait boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('fail_step');
+  end if;
   if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
     raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
       using errcode = '22023';

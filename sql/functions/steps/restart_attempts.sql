@@ -16,6 +16,9 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
+  if _is_open_to_public() then
+    perform _check_caller('restart_attempts');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;

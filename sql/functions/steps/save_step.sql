@@ -25,6 +25,9 @@ as $$
 declare
   stored job_step;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_step');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;

@@ -23,6 +23,9 @@ declare
   stored_id bigint;
   outcome text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal');
+  end if;
   perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);

@@ -20,6 +20,9 @@ declare
   queue_id constant bigint := (_find_queue(queue)).id;
   holder bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal_by_external_id');
+  end if;
   perform _check_not_null('external_id', external_id);
   perform _check_step_name('name', name);
   outcome := 'gone';

@@ -18,6 +18,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for');
+  end if;
   select w.outcome, w.value, w.deadline into outcome, value, deadline
   from _wait(
     'wait_for', job_id, token, name, array[coalesce(signal, name)], timeout, null, false, '{}') w;

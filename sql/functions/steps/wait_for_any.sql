@@ -26,6 +26,9 @@ declare
   release constant jsonb := coalesce(nullif(options -> 'release', 'null'), 'true');
   beside constant jsonb := coalesce(nullif(options -> 'beside', 'null'), '[]');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_any');
+  end if;
   perform _check_options(case jsonb_typeof(options)
     when 'object' then options - '{sleep,release,beside}'::text[] else options end);
   if jsonb_typeof(sleep) <> 'boolean' then

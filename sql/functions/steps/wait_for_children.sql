@@ -25,6 +25,9 @@ declare
   saved jsonb;
   total bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_children');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;

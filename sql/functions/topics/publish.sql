@@ -37,6 +37,9 @@ declare
   lane bigint;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('publish');
+  end if;
   perform _check_topic(topic);
   perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
     timed => num_nonnulls(delay, run_at) > 0);

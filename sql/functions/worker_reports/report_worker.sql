@@ -35,6 +35,9 @@ declare
   clock constant timestamptz := _now();
   task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('report_worker');
+  end if;
   if num_nulls(worker, stopped, every) > 0 then
     raise exception 'worker, stopped and every must not be null' using errcode = '22023';
   elsif length(instance) > 200 then

@@ -131,7 +131,7 @@ select is(
   pg_temp.as_role('pgq_test_watcher', 'select * from pgq_sql.jobs'), '42501',
   'a new role with the same name inherits nothing');
 
--- With every function open to PUBLIC, admin functions check the caller themselves.
+-- With every function open to PUBLIC, those that change anything check the caller themselves.
 create role pgq_test_member in role pgq_test_admin;
 grant execute on all functions in schema pgq_sql to public;
 select is(pg_temp.as_role(role, query), expected, format('open to PUBLIC, %s: %s', role, query))
@@ -139,31 +139,44 @@ from (values
   ('pgq_test_stranger', 'select pgq_sql.purge_queue(''q'')', '42501'),
   ('pgq test Producer', 'select pgq_sql.drop_queue(''q'', true)', '42501'),
   ('pgq_test_admin', 'select pgq_sql.grant_access(''pgq_test_stranger'', ''admin'')', '42501'),
+  ('pgq test Producer', 'select pgq_sql.pop(''q'')', '42501'),
+  ('pgq test Producer', 'select pgq_sql.enqueue(''q'')', 'done'),
   ('pgq_test_admin', 'select pgq_sql.purge_queue(''q'')', 'done'),
   ('pgq_test_member', 'select pgq_sql.purge_queue(''q'')', 'done')
 ) v (role, query, expected);
 
 -- Call each of them as a stranger. Some look up their queue, schedule or job before the check.
 select schedule('s', 'q', '@yearly');
-create temp table admin_call as
+create temp table restricted_call as
 select p.proname, format('select pgq_sql.%I(%s)', p.proname, (
   select string_agg(format('%I => %L', a.name, v.value), ', ')
   from unnest(p.proargnames[:p.pronargs]) with ordinality a (name, n)
-  left join (values ('queue', 'q'), ('dead_letter_queue', 'q'), ('name', 's'), ('job_id', '1'))
+  left join (values ('queue', 'q'), ('dead_letter_queue', 'q'), ('name', 's'), ('job_id', '1'),
+      ('outbox', 'q'))
     v (name, value) using (name)
   where a.n <= p.pronargs - p.pronargdefaults or a.name = 'queue')) as query
 from pg_proc p
 where p.pronamespace = 'pgq_sql'::regnamespace and p.proname in (
-  select name from _capabilities() group by name having array_agg(capability) <@ '{admin,owner}');
-grant select on admin_call to public;
+  select name from _capabilities() group by name
+  having array_agg(capability) <@ '{admin,owner}'
+    or p.provolatile = 'v' and 'observer' <> all (array_agg(capability)));
+grant select on restricted_call to public;
 set local role pgq_test_stranger;
-create temp table rejection as select proname, pg_temp.error_of(query) as error from admin_call;
+create temp table rejection as select proname, pg_temp.error_of(query) as error from restricted_call;
 reset role;
-select isnt_empty('table rejection', 'the stranger has called admin functions');
+select isnt_empty('table rejection', 'the stranger has called the functions');
 select is_empty(
   $$ select * from rejection
      where error !~ format('^42501 permission denied for function (pgq_sql[.])?%s:', proname) $$,
-  'every admin function rejects a caller without the capability');
+  'every function that changes anything rejects a caller without the capability');
+
+create role pgq_test_consumer;
+insert into access_grant (role, capability) values ('pgq_test_consumer', 'worker');
+grant usage on schema pgq_sql to pgq_test_consumer;
+update schedule set tick_at = _now() - interval '1 s', due_at = _now() - interval '1 s';
+select is(pg_temp.as_role('pgq_test_consumer', 'select pgq_sql.sweep()'), 'done', 'a worker sweeps');
+select results_eq('select last_job_id is not null, last_error from schedules',
+  'values (true, null::text)', 'and fires a schedule without the capability producer');
 select _repair();
 select ok(
   not has_function_privilege('public', 'purge_queue(text)', 'execute'),
