@@ -1,7 +1,7 @@
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
 -- Locks:  none.
--- Raises: 22023; as _warn_of_months.
+-- Raises: 22023.
 create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
 returns void
 language plpgsql
@@ -17,7 +17,7 @@ begin
       raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
         using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
     end if;
-    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
+    perform _check_period('dedup_for', dedup_for);
   elsif shift is not null then
     raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
   end if;

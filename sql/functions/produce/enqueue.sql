@@ -166,8 +166,8 @@ Options:
     `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
     and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
-    Unix epoch, a Thursday, plus `dedup_offset`. A month is 30 days. It cannot be combined with
-    `debounce`.
+    Unix epoch, a Thursday, plus `dedup_offset`. It cannot be combined with `debounce`, or with
+    months or years in `dedup_for`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
   suspended: If true, the job starts suspended.
   attempt: The number of attempts that the job has already used, from 0 to 1000000.

@@ -23,6 +23,10 @@ begin
   end if;
   edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
 
+  -- As intervals, '1 month' equals '30 days'.
+  if edited.every::text is distinct from before.every::text then
+    perform _check_period('every', edited.every);
+  end if;
   timing_changed := (edited.cron, edited.every, edited.timezone)
     is distinct from (before.cron, before.every, before.timezone);
   if timing_changed then

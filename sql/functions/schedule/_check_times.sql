@@ -1,7 +1,7 @@
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
 -- Locks:  none.
--- Raises: 22023; as _warn_of_months.
+-- Raises: 22023.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
 language plpgsql
@@ -21,7 +21,6 @@ begin
       using errcode = '22023', detail = format('every = %s', every);
   end if;
   perform _check_duration('every', every);
-  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
   if timezone is null then
     return;
   end if;

@@ -19,6 +19,7 @@ declare
   times bigint[];
 begin
   perform _check_times(cron, every, timezone);
+  perform _check_period('every', every);
   if not coalesce(n between 0 and 1000, false) then
     raise exception 'n is out of range'
       using errcode = '22023', detail = format('n = %s', n), hint = 'The range is 0 to 1000.';
@@ -60,8 +61,7 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.

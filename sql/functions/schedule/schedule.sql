@@ -72,6 +72,13 @@ begin
   options := nullif(jsonb_strip_nulls(options), '{}');
 
   select * into before from schedule s where s.name = schedule.name collate "C";
+  if before.every is distinct from _fixed_interval(every) then
+    perform _check_period('every', every);
+  elsif _has_months(every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
   updated := before;
   updated.name := name;
   updated.queue := queue;
@@ -164,8 +171,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
+    use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
