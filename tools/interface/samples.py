@@ -35,7 +35,7 @@ JOBS = r"""
         options => '{"keep_dead": "36000 days"}');
     select dead_letter(job_id, token, 'fatal')
     from unnest('{dropped,routed,groups,mails}'::text[]) n, claim(n, 'w');
-    select drop_queue('dropped'), pause_queue('routed');
+    select drop_queue('dropped', force => true), pause_queue('routed');
     select enqueue('groups', '"blocked"', group_key => 'blocked');
 
     -- A running job with progress, and the rest of its group.

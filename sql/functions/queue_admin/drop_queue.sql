@@ -1,65 +1,26 @@
--- drop_queue: drops a queue, and with force its live jobs.
+-- drop_queue: drops a queue. Without force, it refuses if any work would be lost.
 --
--- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
--- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
---         for nulls; 25001 above READ COMMITTED.
--- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
---         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
---         them.
+-- Locks:  as _lock_queue_table and _drop_queue.
+-- Raises: JQ001 no such queue; as _drop_queue and _check_stranded_work; 22023 for nulls; 25001
+--         above READ COMMITTED.
 create or replace function drop_queue(queue text, force boolean default false)
 returns bigint
 language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
 declare
   target queue;
-  other text;
-  dropped bigint := 0::bigint;
+  dropped bigint;
 begin
   perform _check_caller('drop_queue');
   perform _check_not_null('force', force);
   perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
-  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
-  if found then
-    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
-      using errcode = 'JQ004',
-        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
-        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
-  end if;
-  if not force and exists (
-    select from job j
-    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
-  then
-    raise exception 'the queue has jobs'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Wait for the jobs to finish, or use force => true.';
-  end if;
-  update queue q set current = false where q.version = target.version;
-  delete from subscription s where s.queue_id = target.id;
-  delete from dedup d where d.queue_id = target.id;
-  if force then
-    dropped := _remove_jobs(target.id, running => true);
-  end if;
-  perform _delete_queue_rows(target.id, null);
-  -- A locked row expires with its minute.
-  delete from queue_minute m
-  where m.ctid = any (array(
-    select o.ctid from queue_minute o
-    where o.minute > '-infinity' and o.queue_id = target.id
-    for update skip locked));
-  perform _warn_of_follow_up_queue(m.queue, m.named_by)
-  from _missing_follow_up_queues(10000) m
-  where m.queue = target.name;
-  perform _notify_queue_change(target, dropped => true);
+  dropped := _drop_queue(target, force);
+  -- This follows the test for live jobs, so that it sees a job that has died in the meantime.
+  perform _check_stranded_work(target) where not force;
   return dropped;
 end
 $$;
@@ -67,14 +28,14 @@ $$;
 comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
-Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
-`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends, and
+the dead jobs can never be redriven. Its dead letters can be replayed into a new queue of the same
+name. A queue cannot be dropped while it is the `dead_letter_queue` of another.
 
 Arguments:
   queue: The name of the queue.
-  force: Whether to delete the live jobs, including running ones. If false, the queue must have
-    none.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have no
+    live or dead jobs, and no `on_failure` of a schedule or an unfinished job may name it.
 
 Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 

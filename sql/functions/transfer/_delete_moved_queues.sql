@@ -1,8 +1,8 @@
 -- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
--- Raises: as drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows and _drop_queue.
+-- Raises: as _lock_queue_table and _drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
 --         or restored since, or has got a step or signal, may exist in this form only here. It
@@ -23,7 +23,7 @@ declare
   unfinished bigint[];
   finished bigint[];
 begin
-  perform _lock_queue_table();
+  perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
@@ -65,7 +65,7 @@ begin
     join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
     order by j.id
     for update of j), 'queue dropped');
-  perform drop_queue(n) from unnest(names) n;
+  perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from pgq_sql import Client, QueueNotFound
+from pgq_sql import Client, InvalidState, QueueNotFound, router
 from pgq_sql.tasks import Tasks
 from support.commands.cli import pgq
 from support.commands.terminal import on_a_terminal, read_until
@@ -69,7 +69,7 @@ def test_tasks_and_commands_keep_the_advice_about_shards(cluster, direct):
         def ship(): ...
 
         client.schedule("s", "orders", cron="@yearly", options=HOOK)
-        assert "separates" in pgq(cluster.dsn, "router", "move", "refunds", "2").err
+        assert "separates" in pgq(cluster.dsn, "router", "move", "refunds", "2", "--yes").err
         with pytest.raises(QueueNotFound) as raised:
             ship.enqueue()
     error = pgq(dsn, "schedules", "run", "s", fails=True).err
@@ -105,11 +105,30 @@ def test_a_move_asks_first(cluster, front, answer, code, shard):
 
 
 @pytest.mark.usefixtures("linked")
-@pytest.mark.parametrize("words", ["orders refunds 2", "orders 2 --yes", "orders 2 --json"])
+@pytest.mark.parametrize("words", ["orders refunds 2", "orders 2 --yes"])
 def test_a_move_without_a_question(cluster, front, words):
     with on_a_terminal(cluster.dsn, "router", "move", *words.split()) as (process, _):
         assert process.wait(WAIT_TIMEOUT) == 0
     assert front.queue_shard("orders").shard == 2
+
+
+@pytest.mark.usefixtures("linked")
+@pytest.mark.parametrize("queue", ["orders", "refunds"])
+def test_a_move_that_cannot_ask_refuses(cluster, front, queue):
+    error = pgq(cluster.dsn, "router", "move", queue, "2", fails=True).err
+    assert "cannot move a queue apart from its follow-up queue" in error
+    with pytest.raises(InvalidState, match="apart from its follow-up queue"):
+        router.move(cluster.dsn, [queue], 2)
+    assert front.queue_shard(queue).shard == 1
+    assert not front.queue_stats(queue).paused
+
+
+@pytest.mark.usefixtures("linked")
+def test_a_forced_move_copies_only_the_named_queue(cluster):
+    router.move(cluster.dsn, ["orders"], 2, force=True)
+    with Client(cluster.shards[2]) as shard:
+        assert [queue.queue for queue in shard.list_queues()] == ["orders"]
+        assert [(one.name, one.paused) for one in shard.list_schedules()] == [("s", False)]
 
 
 @pytest.mark.usefixtures("linked")

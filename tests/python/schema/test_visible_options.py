@@ -119,7 +119,10 @@ def test_a_death_keeps_every_option(client, die):
 
 def test_a_missing_queue_and_a_lost_follow_up_job_are_reported(client, conn, database, die):
     job_id = client.enqueue("q", options=HOOK).job_id
-    assert 'job 1 needs queue "refunds"' in pgq(database, "drop", "refunds", "--yes").err
+    assert (
+        'job 1 names queue "refunds"' in pgq(database, "drop", "refunds", "--yes", fails=True).err
+    )
+    pgq(database, "drop", "refunds", "--yes", "--force")
     assert list(findings(client)) == ["missing follow-up queue"]
     dead_id = die(job_id)
     assert client.get_job_options(dead_id)["follow_up"]["outcome"] == "lost"
@@ -132,7 +135,7 @@ def test_a_missing_queue_and_a_lost_follow_up_job_are_reported(client, conn, dat
 
 def test_a_loss_is_reported_if_the_dead_job_is_not_kept(client):
     job_id = enqueue(client)
-    client.drop_queue("refunds")
+    client.drop_queue("refunds", force=True)
     client.dead_letter_job(job_id)
     client.discard_dead([job_id])
     client.sweep()

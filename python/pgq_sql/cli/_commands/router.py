@@ -91,12 +91,13 @@ def move(
     """Move queues with their jobs, schedules and subscriptions. The jobs get new ids."""
     # The move repeats the warnings that came before the question.
     options: dict[str, Any] = {"timeout": timeout, "schema": ctx.schema, "warn": cache(warn)}
+    force = yes
     if ctx.may_ask(yes=yes):
-        _confirm_separations(partial(check_follow_ups, ctx.dsn, queues, shard, **options))
+        force = _confirm_separations(partial(check_follow_ups, ctx.dsn, queues, shard, **options))
     # Raise KeyboardInterrupt on SIGTERM too, so that the move resumes the queues that it paused.
     previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        counts = router.move(ctx.dsn, queues, shard, **options)
+        counts = router.move(ctx.dsn, queues, shard, force=force, **options)
     finally:
         signal.signal(signal.SIGTERM, previous)
     # Report the move now, because it is complete even if the check below fails.
@@ -107,14 +108,17 @@ def move(
             warn(f'queue "{queue}" was paused before the move. To resume it: pgq resume {queue}')
 
 
-def _confirm_separations(check: Callable[[], list[Separation]]) -> None:
-    """Ask if the move separates follow-up queues, and again if more appear before the answer."""
+def _confirm_separations(check: Callable[[], list[Separation]]) -> bool:
+    """Ask if the move separates follow-up queues, and again if more appear before the answer.
+
+    Return whether the user has accepted a separation.
+    """
     accepted: set[tuple[str, str]] = set()
     while True:
         found = check()
         pairs = {(one.origin, one.target) for one in found}
         if pairs <= accepted:
-            return
+            return bool(accepted)
         affected = pluralize(sum(one.jobs for one in found), "job")
         if schedules := sum(one.schedules for one in found):
             affected += f" and {pluralize(schedules, 'schedule')}"
