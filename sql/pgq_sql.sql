@@ -280,14 +280,15 @@ set local pgq_install.added_functions = '{
 "_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
 "_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
 "_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
-"_check_pattern(text)", "_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
+"_check_pattern(text)", "_check_period(text,interval)",
+"_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
 "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
-"_check_schedule_runs(schedule,timestamp with time zone)",
+"_check_schedule_record(jsonb)", "_check_schedule_runs(schedule,timestamp with time zone)",
 "_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
-"_check_step_record(jsonb)", "_check_task_counts(jsonb)", "_check_times(text,interval,text)",
-"_check_topic(text)",
+"_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
+"_check_times(text,interval,text)", "_check_topic(text)",
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
 "_checked_request(job_request)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
@@ -329,10 +330,10 @@ set local pgq_install.added_functions = '{
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
-"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
-"_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
-"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)",
-"_ended_transactions()",
+"_drop_queue(queue,boolean)", "_due_before_wait(bigint,timestamp with time zone)",
+"_duration_option(jsonb,text,boolean)", "_earlier_version(text,text[],text[])", "_early_objects()",
+"_empty_legacy_tables()", "_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)",
+"_ended_by_lease(text)", "_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -351,12 +352,12 @@ set local pgq_install.added_functions = '{
 "_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
-"_exported_jobs(bigint[],timestamp with time zone)", "_external_id_holder(bigint,text)",
-"_failed_dependency(bigint,text)", "_failed_runs(bigint,integer,text)", "_failover_is_checked()",
-"_failure_hook(bigint,integer)", "_failure_of(bigint,bigint)", "_failure_threshold()",
-"_filter_direction(jsonb)", "_filter_ids(jsonb)", "_filter_run_time(jsonb)",
-"_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
-"_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
+"_exported_jobs(bigint[],timestamp with time zone)", "_exported_schedules(bigint[])",
+"_external_id_holder(bigint,text)", "_failed_dependency(bigint,text)",
+"_failed_runs(bigint,integer,text)", "_failover_is_checked()", "_failure_hook(bigint,integer)",
+"_failure_of(bigint,bigint)", "_failure_threshold()", "_filter_direction(jsonb)",
+"_filter_ids(jsonb)", "_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)",
+"_find_schedule(text)", "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
 "_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
 "_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
@@ -365,7 +366,8 @@ set local pgq_install.added_functions = '{
 "_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
 "_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
 "_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
-"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()", "_follow_up_request(jsonb)",
+"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()",
+"_follow_up_queues(bigint[],timestamp with time zone)", "_follow_up_request(jsonb)",
 "_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
 "_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
 "_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
@@ -381,9 +383,9 @@ set local pgq_install.added_functions = '{
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_other_privileges(oid)",
-"_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
-"_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_months(interval)",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
@@ -394,9 +396,10 @@ set local pgq_install.added_functions = '{
 "_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
 "_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
 "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
-"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
-"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
-"_index_findings()", "_index_repair(text,text,text,text)", "_index_unused_history()",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
+"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
+"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
+"_index_repair(text,text,text,text)", "_index_unused_history()",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -409,9 +412,10 @@ set local pgq_install.added_functions = '{
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
-"_is_maintained_by_others(bigint)", "_is_number_between(jsonb,numeric,numeric,boolean)",
-"_is_open_to_public()", "_is_outbox_job(integer,jsonb)", "_is_own_function(text)",
-"_is_parked(smallint)", "_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
+"_is_maintained_by_others(bigint)", "_is_moving()",
+"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
+"_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
+"_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
 "_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
 "_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
@@ -511,9 +515,9 @@ set local pgq_install.added_functions = '{
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
 "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
-"_queue_tail(bigint,timestamp with time zone)", "_rank_lock_key(timestamp with time zone,integer)",
-"_read_dead_letter(bigint)", "_reader_findings()",
-"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_queue_tail(bigint,timestamp with time zone)", "_queues_to_export(text[])",
+"_rank_lock_key(timestamp with time zone,integer)", "_read_dead_letter(bigint)",
+"_reader_findings()", "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)", "_ready_jobs_go_first(bigint)",
 "_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
@@ -651,11 +655,11 @@ set local pgq_install.added_functions = '{
 "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
 "_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
 "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
-"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
-"_without_causes(text)", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
-"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_write_limit_for(integer,bigint)",
-"_writes_left()", "_writes_until(bigint)", "_written_by_this_xact(xid)",
-"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_with_letter_queues(bigint[])", "_with_postponed_side_rows(bigint[])",
+"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_key(jsonb,text)",
+"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
+"_write_limit_for(integer,bigint)", "_writes_left()", "_writes_until(bigint)",
+"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
@@ -3196,6 +3200,18 @@ return make_interval(secs => date_part('epoch', duration));
 
 comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
 
+-- _has_months: returns whether an interval has months or years.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_months(period interval)
+returns boolean
+language sql
+immutable
+return date_trunc('month', period) <> interval '0';
+
+comment on function _has_months is 'Private: returns whether an interval has months or years.';
+
 -- _id_as_number: converts a job id that is a JSON string of digits to a JSON number, and returns
 -- any other JSON value unchanged.
 --
@@ -5312,6 +5328,9 @@ begin
     '_advice_session_state()',
     '_advice_state()',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_check_period(text,interval)',
+    '_check_schedule_record(jsonb)',
+    '_check_stranded_work(queue)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
     '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
@@ -5320,6 +5339,7 @@ begin
     '_cost_of_ending()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_death_findings()',
+    '_drop_queue(queue,boolean)',
     '_early_objects()',
     '_ended_by_lease(text)',
     '_ended_transactions()',
@@ -5327,14 +5347,21 @@ begin
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_exported_schedules(bigint[])',
+    '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_months(interval)',
     '_history_indexes()',
     '_history_partitions()',
+    '_import_pause_note()',
+    '_import_schedule_records()',
     '_index_history(regclass)',
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_maintained_by_others(bigint)',
+    '_is_moving()',
     '_is_open_to_public()',
+    '_is_paused_by_import(schedule)',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',
@@ -5359,6 +5386,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
     '_recent_history(bigint[],timestamp with time zone,integer)',
@@ -5386,6 +5414,7 @@ begin
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
     '_try_advice_lock(bigint)',
+    '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
     '_without_key(jsonb,text)',
     '_write_limit_for(integer,bigint)',
@@ -8679,7 +8708,7 @@ comment on function _boolean_option is 'Private: returns the value of a boolean 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
 -- Locks:  none.
--- Raises: 22023; as _warn_of_months.
+-- Raises: 22023.
 create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
 returns void
 language plpgsql
@@ -8695,7 +8724,7 @@ begin
       raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
         using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
     end if;
-    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
+    perform _check_period('dedup_for', dedup_for);
   elsif shift is not null then
     raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
   end if;
@@ -9395,6 +9424,34 @@ $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
 
+-- _check_period: rejects months and years in `every` or in an aligned dedup_for.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  These periods have a fixed length and repeat from 1970, so some calendar months would
+--         have two of them and others none.
+create or replace function _check_period(what text, period interval)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if _has_months(period) then
+    raise exception '% must not have months or years, because they vary in length', what
+      using errcode = '22023',
+        detail = format('%s = %s', what, period),
+        hint = case what
+          when 'every'
+          then 'Use cron => ''@monthly'', ''0 0 1 */3 *'' for quarters, or ''@yearly''.'
+          else 'Put the month or year into dedup_key, or use a schedule with cron => ''@monthly''.'
+        end || ' For a fixed period, give the number of days.';
+  end if;
+end
+$$;
+
+comment on function _check_period is 'Private: rejects months and years in `every` or in an aligned dedup_for.';
+
 -- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
 --
 -- Locks:  none.
@@ -10004,30 +10061,6 @@ end
 $$;
 
 comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
-
--- _warn_of_months: warns if a period that repeats from 1970 has months or years, because it then
--- drifts through the calendar.
---
--- Locks:  none.
--- Raises: the warning 01JQ1.
-create or replace function _warn_of_months(what text, period interval, remedy text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if date_trunc('month', period) <> interval '0' then
-    raise warning '% does not follow the calendar', what
-      using errcode = '01JQ1',
-        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
-          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
-        hint = remedy;
-  end if;
-end
-$$;
-
-comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
 
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
 --
@@ -18568,7 +18601,9 @@ begin
   r.parent_id := coalesce((item ->> 'parent_id')::numeric::bigint, r.parent_id);
   if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
     r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
-    r.dedup_for := coalesce(_duration_option(item, 'dedup_for'), r.dedup_for);
+    if _duration_option(item, 'dedup_for') is not null then
+      r.dedup_for := item ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+    end if;
     r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
       case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
   end if;
@@ -20042,8 +20077,8 @@ Options:
     `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
     and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
-    Unix epoch, a Thursday, plus `dedup_offset`. A month is 30 days. It cannot be combined with
-    `debounce`.
+    Unix epoch, a Thursday, plus `dedup_offset`. It cannot be combined with `debounce`, or with
+    months or years in `dedup_for`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
   suspended: If true, the job starts suspended.
   attempt: The number of attempts that the job has already used, from 0 to 1000000.
@@ -20337,6 +20372,7 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
+    a.dedup_for := options ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
     -- The queue of on_failure is in the database that receives the job.
     perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
     if options -> 'on_failure' <> 'null' then
@@ -23073,6 +23109,10 @@ begin
   end if;
   edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
 
+  -- As intervals, '1 month' equals '30 days'.
+  if edited.every::text is distinct from before.every::text then
+    perform _check_period('every', edited.every);
+  end if;
   timing_changed := (edited.cron, edited.every, edited.timezone)
     is distinct from (before.cron, before.every, before.timezone);
   if timing_changed then
@@ -23214,7 +23254,7 @@ comment on function _check_schedule_runs is 'Private: rejects a schedule that ha
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
 -- Locks:  none.
--- Raises: 22023; as _warn_of_months.
+-- Raises: 22023.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
 language plpgsql
@@ -23234,7 +23274,6 @@ begin
       using errcode = '22023', detail = format('every = %s', every);
   end if;
   perform _check_duration('every', every);
-  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
   if timezone is null then
     return;
   end if;
@@ -23679,6 +23718,18 @@ end
 $$;
 
 comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
+
+-- _import_pause_note: returns the last_error of a schedule that an import has paused.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _import_pause_note()
+returns text
+language sql
+immutable
+return 'imported, and paused until it is resumed or declared';
+
+comment on function _import_pause_note is 'Private: returns the last_error of a schedule that an import has paused.';
 
 -- _is_same_application: returns whether a name and queues belong to the application of a list.
 -- Applications with one name are distinct only if both give queues and have none in common.
@@ -24225,6 +24276,7 @@ declare
   times bigint[];
 begin
   perform _check_times(cron, every, timezone);
+  perform _check_period('every', every);
   if not coalesce(n between 0 and 1000, false) then
     raise exception 'n is out of range'
       using errcode = '22023', detail = format('n = %s', n), hint = 'The range is 0 to 1000.';
@@ -24266,8 +24318,7 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.
@@ -24299,7 +24350,7 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  where s.name = target.name and not s.paused;
+  where s.name = target.name and (not s.paused or _is_paused_by_import(s));
   return found;
 end
 $$;
@@ -24342,7 +24393,8 @@ begin
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
     greatest(_now(), target.last_run_at, target.last_skip_at));
-  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  update schedule s set paused = false, tick_at = tick, due_at = tick, last_error = null
+  where s.name = target.name;
   return true;
 end
 $$;
@@ -24493,6 +24545,13 @@ begin
   options := nullif(jsonb_strip_nulls(options), '{}');
 
   select * into before from schedule s where s.name = schedule.name collate "C";
+  if before.every is distinct from _fixed_interval(every) then
+    perform _check_period('every', every);
+  elsif _has_months(every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
   updated := before;
   updated.name := name;
   updated.queue := queue;
@@ -24518,6 +24577,7 @@ begin
   updated.payload := payload;
   if updated is not distinct from before and options is not distinct from (
     select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
   then
     return false;
   end if;
@@ -24532,11 +24592,12 @@ begin
       before.paused := true;
       before.tick_at := 'infinity';
     end if;
-    updated.paused := coalesce(before.paused, false);
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
     updated.last_run_at := before.last_run_at;
     updated.last_job_id := before.last_job_id;
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
       when updated.paused
         or (before.cron, before.times, before.every, before.timezone)
           is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
@@ -24573,7 +24634,7 @@ comment on function schedule is $comment$
 Creates or replaces a named schedule that enqueues a job at each tick.
 
 Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
-omitted arguments return to their defaults, and a pause is kept.
+omitted arguments return to their defaults, and a pause is kept, except that of `import_jobs`.
 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
@@ -24585,8 +24646,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
+    use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
@@ -24663,6 +24724,20 @@ Example:
   select pgq_sql.unschedule('digest');
   -- t
 $comment$;
+
+-- _is_paused_by_import: returns whether a schedule is paused only because it is an imported copy.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Unlike the pause of an administrator, this one ends with the next call of schedule. That
+--         call would have started the schedule if the import had not created it.
+create or replace function _is_paused_by_import(checked schedule)
+returns boolean
+language sql
+immutable
+return (checked.paused and checked.last_error = _import_pause_note()) is true;
+
+comment on function _is_paused_by_import is 'Private: returns whether a schedule is paused only because it is an imported copy.';
 
 -- _check_pattern: rejects an invalid topic pattern.
 --
@@ -28494,6 +28569,121 @@ $$;
 
 comment on function _check_queue_options is 'Private: validates `options` of create_queue and alter_queue.';
 
+-- _check_stranded_work: rejects the drop of a queue that has dead jobs, which could then never be
+-- redriven, or that an on_failure names.
+--
+-- Locks:  none.
+-- Raises: JQ004.
+-- Notes:  No index has the queue of an on_failure, so all jobs with that option are read. Dead jobs
+--         and dead letters count, because they can return and die again.
+create or replace function _check_stranded_work(target queue)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  named_by text;
+begin
+  if exists (select from dead_job d where d.queue_id = target.id) then
+    raise exception 'the queue has dead jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', target.name),
+        hint = 'Redrive or discard them, or use force => true. They can then never be redriven.';
+  end if;
+
+  select format('schedule "%s"', o.schedule) into named_by
+  from schedule_option o
+  where o.options #>> '{on_failure,queue}' = target.name
+    -- A DELETE on the view schedules leaves the options behind.
+    and exists (
+      select from schedule s where s.name = o.schedule and s.queue <> target.name offset 0)
+  union all
+  select format('job %s', h.job_id)
+  from failure_hook h
+  where h.job_id > 0 and h.on_failure ->> 'queue' = target.name
+    and (exists (select from job j where j.id = h.job_id offset 0)
+      or exists (select from dead_job d where d.id = h.job_id offset 0))
+  union all
+  select format('dead letter %s', f.letter_id)
+  from follow_up f
+  where f.letter_id is not null and f.queue = target.name
+    and exists (select from job j where j.id = f.letter_id offset 0)
+  limit 1;
+  if found then
+    raise exception 'the queue receives follow-up jobs'
+      using errcode = 'JQ004',
+        detail = format('the on_failure of %s names queue "%s"', named_by, target.name),
+        hint = 'Finish or remove the jobs and schedules that name it, or use force => true. Their '
+          'follow-up jobs are then lost.';
+  end if;
+end
+$$;
+
+comment on function _check_stranded_work is 'Private: rejects the drop of a queue that has dead jobs, which could then never be redriven, or that an on_failure names.';
+
+-- _drop_queue: drops a queue, and with force its live jobs. Returns the number of jobs deleted.
+--
+-- Locks:  its subscriptions; its rows of dedup, by key; with force as _remove_jobs; as
+--         _delete_queue_rows; its rows of queue_minute. The caller has called _lock_queue_table.
+-- Raises: JQ004 if it has jobs or is another queue's dead-letter queue.
+-- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
+--         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
+--         them.
+create or replace function _drop_queue(target queue, force boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" receives the dead letters of "%s"', target.name, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', target.name),
+        hint = 'Wait for the jobs to finish, or use force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  perform _delete_queue_rows(target.id, null);
+  -- A locked row expires with its minute.
+  delete from queue_minute m
+  where m.ctid = any (array(
+    select o.ctid from queue_minute o
+    where o.minute > '-infinity' and o.queue_id = target.id
+    for update skip locked));
+  perform _notify_queue_change(target, dropped => true);
+  return dropped;
+end
+$$;
+
+comment on function _drop_queue is 'Private: drops a queue, and with force its live jobs. Returns the number of jobs deleted.';
+
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
 -- Locks:  none.
@@ -28956,68 +29146,29 @@ Example:
   -- t
 $comment$;
 
--- drop_queue: drops a queue, and with force its live jobs.
+-- drop_queue: drops a queue. Without force, it refuses if any work would be lost.
 --
--- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
--- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
---         for nulls; 25001 above READ COMMITTED.
--- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
---         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
---         them.
+-- Locks:  as _lock_queue_table and _drop_queue.
+-- Raises: JQ001 no such queue; as _drop_queue and _check_stranded_work; 22023 for nulls; 25001
+--         above READ COMMITTED.
 create or replace function drop_queue(queue text, force boolean default false)
 returns bigint
 language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
 declare
   target queue;
-  other text;
-  dropped bigint := 0::bigint;
+  dropped bigint;
 begin
   perform _check_caller('drop_queue');
   perform _check_not_null('force', force);
   perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
-  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
-  if found then
-    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
-      using errcode = 'JQ004',
-        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
-        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
-  end if;
-  if not force and exists (
-    select from job j
-    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
-  then
-    raise exception 'the queue has jobs'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Wait for the jobs to finish, or use force => true.';
-  end if;
-  update queue q set current = false where q.version = target.version;
-  delete from subscription s where s.queue_id = target.id;
-  delete from dedup d where d.queue_id = target.id;
-  if force then
-    dropped := _remove_jobs(target.id, running => true);
-  end if;
-  perform _delete_queue_rows(target.id, null);
-  -- A locked row expires with its minute.
-  delete from queue_minute m
-  where m.ctid = any (array(
-    select o.ctid from queue_minute o
-    where o.minute > '-infinity' and o.queue_id = target.id
-    for update skip locked));
-  perform _warn_of_follow_up_queue(m.queue, m.named_by)
-  from _missing_follow_up_queues(10000) m
-  where m.queue = target.name;
-  perform _notify_queue_change(target, dropped => true);
+  dropped := _drop_queue(target, force);
+  -- This follows the test for live jobs, so that it sees a job that has died in the meantime.
+  perform _check_stranded_work(target) where not force;
   return dropped;
 end
 $$;
@@ -29025,14 +29176,14 @@ $$;
 comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
-Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
-`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends, and
+the dead jobs can never be redriven. Its dead letters can be replayed into a new queue of the same
+name. A queue cannot be dropped while it is the `dead_letter_queue` of another.
 
 Arguments:
   queue: The name of the queue.
-  force: Whether to delete the live jobs, including running ones. If false, the queue must have
-    none.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have no
+    live or dead jobs, and no `on_failure` of a schedule or an unfinished job may name it.
 
 Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 
@@ -37161,8 +37312,10 @@ comment on function _storage_findings is 'Private: returns the findings of docto
 
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _import_queues, _import_external_ids, _import_keys and _import_live_jobs.
--- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids and _import_keys.
+-- Locks:  as _import_queues, _import_external_ids, _import_keys, _import_live_jobs and
+--         _import_schedule_records.
+-- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
+--         _import_schedule_records.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -37291,6 +37444,10 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _import_schedule_records();
+  perform subscribe(l.fields ->> 'pattern', l.fields ->> 'queue')
+  from import_line l where l.type = 'subscription';
+  -- The queue is missing if it was so in the source, or if an earlier release wrote the export.
   perform _warn_of_follow_up_queue(h.name, 'an imported job')
   from (
     select distinct l.fields #>> '{on_failure,queue}'
@@ -37363,7 +37520,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -37399,7 +37556,9 @@ begin
   where case
     when l.id is not null then (l.fields ->> 'queue') is distinct from
       (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
-    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
+    when l.type in (
+      'dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts', 'subscription')
+    then
       l.fields ->> 'queue' not in (select v.name from versions v where v.current)
   end
   order by 1
@@ -37448,6 +37607,7 @@ begin
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
+  perform set_config(_setting_name('move'), 'on', true);  -- For _is_moving.
   return ids;
 end
 $$;
@@ -37579,6 +37739,10 @@ begin
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
+    when 'schedule' then
+      perform _check_schedule_record(fields);
+    when 'subscription' then
+      perform _check_pattern(given ->> 'pattern');
     else
       null;
   end case;
@@ -37586,6 +37750,41 @@ end
 $$;
 
 comment on function _check_record is 'Private: validates the fields of one export record; see _record_fields.';
+
+-- _check_schedule_record: validates the fields of a schedule in an export.
+--
+-- Locks:  none.
+-- Raises: 22023, or the error of a failed conversion; JQ005 for an unknown option.
+-- Notes:  An UPDATE of the view schedules can store any positive interval and misfire_window.
+create or replace function _check_schedule_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s constant schedule := jsonb_populate_record(null::schedule, fields);
+begin
+  perform _check_queue_name(s.queue);
+  perform _check_schedule(s.name, s.misfire,
+    case when s.misfire_window > '0' then greatest(s.misfire_window, '1 s')
+      else s.misfire_window end,
+    s.overlap);
+  perform _check_times(
+    s.cron, case when s.every > '0' then greatest(s.every, '1 s') else s.every end, s.timezone);
+  perform _check_period('every', s.every);
+  perform _check_run_options(s.max_attempts, s.visibility_timeout, s.expires_in, s.retry_backoff,
+    s.retry_factor, s.retry_delay, s.retry_max_delay, s.retry_jitter);
+  perform _check_group(s.group_key);
+  perform _check_dedup(s.dedup_key, null, null, null, timed => false);
+  perform _apply_job_options(null, nullif(fields -> 'options', 'null'));
+  if not _is_valid_priority(s.priority) or jsonb_typeof(s.headers) <> 'object' then
+    raise exception 'field "priority" or "headers" has an invalid value' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_schedule_record is 'Private: validates the fields of a schedule in an export.';
 
 -- _check_step_record: validates the export record of a step, wait or signal.
 --
@@ -37640,8 +37839,8 @@ comment on function _check_step_record is 'Private: validates the export record 
 -- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
--- Raises: as drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows and _drop_queue.
+-- Raises: as _lock_queue_table and _drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
 --         or restored since, or has got a step or signal, may exist in this form only here. It
@@ -37662,7 +37861,7 @@ declare
   unfinished bigint[];
   finished bigint[];
 begin
-  perform _lock_queue_table();
+  perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
@@ -37704,7 +37903,7 @@ begin
     join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
     order by j.id
     for update of j), 'queue dropped');
-  perform drop_queue(n) from unnest(names) n;
+  perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d
@@ -37747,6 +37946,8 @@ comment on function _delete_moved_schedules is 'Private: deletes the schedules o
 -- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
+--         So are those of their follow-up queues, without which follow-up jobs would be lost.
+--         A move copies schedules and subscriptions itself, and only the queues that it names.
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
 --         error record; see _import_expired_leases.
@@ -37771,8 +37972,6 @@ declare
   crossing text;
   described bigint[];
 begin
-  -- A queue can be named twice.
-  queue_ids := array(select distinct unnest(queue_ids));
   select format('job %s of queue %s waits for job %s of queue %s',
     l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
     l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
@@ -37791,14 +37990,8 @@ begin
       using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
   end if;
 
-  described := array(
-    with recursive needed (id) as (
-      select unnest(queue_ids)
-      union
-      select q.dead_letter_queue_id
-      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
-    )
-    table needed);
+  described := _with_letter_queues(
+    queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
   return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
@@ -37998,6 +38191,26 @@ begin
   from (select * from queue v where v.id = any (queue_ids) offset 0) q
   cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
   order by q.name, p.group_key, p.job_id;
+
+  if _is_moving() then
+    return;
+  end if;
+  return query
+  select (_to_record('schedule', (s.stored).queue, to_jsonb(s.stored)
+      - '{times,changed_at,tick_at,due_at,last_error}'::text[]
+      || jsonb_build_object(
+        'every', _fixed_interval((s.stored).every),
+        'paused', (s.stored).paused and not _is_paused_by_import(s.stored)))
+    || _json_field('payload', (s.stored).payload) || _json_field('headers', (s.stored).headers)
+    || _json_field('options', s.options))::text
+  from _exported_schedules(queue_ids) s
+  order by (s.stored).name;
+
+  return query
+  select _to_record('subscription', names ->> s.queue_id::text, to_jsonb(s) - 'created_at')::text
+  from unnest(queue_ids) q (id)
+  cross join lateral (select * from subscription k where k.queue_id = q.id offset 0) s
+  order by s.queue_id, s.pattern;
 end
 $$;
 
@@ -38070,6 +38283,70 @@ end
 $$;
 
 comment on function _exported_jobs is 'Private: returns the live, dead and unexpired done jobs of the given queues.';
+
+-- _exported_schedules: returns the schedules of the given queues, with their options.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A schedule survives the drop of its queue, so the queue need not be current.
+create or replace function _exported_schedules(queue_ids bigint[])
+returns table (stored schedule, options jsonb)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s, (select o.options from schedule_option o where o.schedule = s.name)
+  from schedule s
+  where s.queue = any (array(select q.name from queue q where q.id = any (queue_ids)));
+end
+$$;
+
+comment on function _exported_schedules is 'Private: returns the schedules of the given queues, with their options.';
+
+-- _follow_up_queues: returns the ids of the queues that the on_failure of an exported job, dead
+-- letter or schedule names.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _follow_up_queues(queue_ids bigint[], clock timestamptz)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  names constant text[] := array(
+    select h.on_failure ->> 'queue'
+    from _exported_jobs(queue_ids, clock) x
+    cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+    where x.outcome is distinct from 'acked'
+    union
+    select j.payload #>> '{options,on_failure,queue}'
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select r.payload from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) j
+    where q.id in (select v.dead_letter_queue_id from queue v) and _is_dead_letter(j.payload)
+    union
+    select s.options #>> '{on_failure,queue}' from _exported_schedules(queue_ids) s);
+begin
+  return array(select q.id from queue q where q.name = any (names collate "C") and q.current);
+end
+$$;
+
+comment on function _follow_up_queues is 'Private: returns the ids of the queues that the on_failure of an exported job, dead letter or schedule names.';
 
 -- _import_expired_leases: gives the imported expired leases the time at which they ended.
 --
@@ -38429,6 +38706,64 @@ $$;
 
 comment on function _import_queues is 'Private: inserts the queue records of an import. Returns the ids of queues that existed.';
 
+-- _import_schedule_records: inserts the schedules of an import, paused so that a copy fires nothing.
+--
+-- Locks:  the rows that it writes.
+-- Raises: JQ004 if a schedule exists for another queue; the warning 01JQ1.
+-- Notes:  An existing schedule stays as it is, like the settings of an existing queue.
+create or replace function _import_schedule_records()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  source record;
+  imported schedule;
+  paused_names text[];
+begin
+  for source in
+    select l.line, l.fields from import_line l where l.type = 'schedule'
+    order by (l.fields ->> 'name') collate "C"
+  loop
+    imported := jsonb_populate_record(null::schedule, source.fields);
+    imported.payload := source.fields -> 'payload';
+    imported.times := _parse_cron(imported.cron);
+    imported.every := _fixed_interval(imported.every);
+    imported.timezone :=
+      case when imported.cron is not null then coalesce(imported.timezone, 'UTC') end;
+    imported.last_job_id := _imported_id(imported.last_job_id);
+    imported.changed_at := _now();
+    imported.last_error := case when not imported.paused then _import_pause_note() end;
+    imported.paused := true;
+    imported.tick_at := 'infinity';
+    imported.due_at := 'infinity';
+    insert into schedule values (imported.*) on conflict do nothing;
+    if found then
+      -- A DELETE on the view schedules leaves the options behind.
+      delete from schedule_option o where o.schedule = imported.name;
+      insert into schedule_option
+      select imported.name, source.fields -> 'options' where source.fields -> 'options' <> 'null';
+      if _is_paused_by_import(imported) then
+        paused_names := paused_names || imported.name;
+      end if;
+    elsif exists (select from schedule s where s.name = imported.name and s.queue <> imported.queue)
+    then
+      raise exception 'line %: schedule "%" exists for another queue', source.line, imported.name
+        using errcode = 'JQ004', hint = 'Rename one of the two schedules.';
+    end if;
+  end loop;
+  if paused_names is not null then
+    raise warning 'the imported schedules are paused until they are resumed or declared'
+      using errcode = '01JQ1',
+        detail = left(format('"%s"', array_to_string(paused_names, '", "')), 2000),
+        hint = 'Call resume_schedule for those that should run in this database.';
+  end if;
+end
+$$;
+
+comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that a copy fires nothing.';
+
 -- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
 --
 -- Locks:  the rows that it writes.
@@ -38529,6 +38864,20 @@ $$;
 
 comment on function _imported_job is 'Private: converts the record of a live job to a row of job, with the ids of this database.';
 
+-- _is_moving: returns whether the transaction is part of a move between shards.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  _check_move writes the setting. It is no option of export_jobs, because the previous
+--         package may run the move.
+create or replace function _is_moving()
+returns boolean
+language sql
+stable
+return coalesce(current_setting(_setting_name('move'), true), '') <> '';
+
+comment on function _is_moving is 'Private: returns whether the transaction is part of a move between shards.';
+
 -- _job_digest: returns a hash by which a move recognizes a job that it has copied.
 --
 -- Locks:  none.
@@ -38626,6 +38975,59 @@ $$;
 
 comment on function _queue_of_job is 'Private: returns the queue id of a live or dead job, or null.';
 
+-- _queues_to_export: returns the ids of the named queues, and of those that hold their dead letters.
+--
+-- Locks:  none.
+-- Raises: as _find_queue; JQ004 if a dead-letter queue that is not named also has other jobs.
+-- Notes:  An export has whole queues. The letters of other queues would be in the export of each of
+--         them, and so be imported twice.
+create or replace function _queues_to_export(queues text[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[] := array(select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
+  reachable constant bigint[] := _with_letter_queues(queue_ids);
+  origins constant text[] := array(select distinct q.name from queue q where q.id = any (reachable));
+  holder record;
+begin
+  for holder in
+    select r.id, bool_and(x.is_own) as has_only_own
+    from unnest(reachable) r (id)
+    cross join lateral (
+      select j.payload from job j
+      where j.lane_id between _first_lane(r.id) and _last_lane(r.id) and j.lane_id > 0
+      union all
+      select d.payload from dead_job d where d.queue_id = r.id
+      offset 0
+    ) s
+    cross join lateral (
+      select (_is_dead_letter(s.payload) and s.payload ->> 'queue' = any (origins)) is true
+    ) x (is_own)
+    where r.id <> all (queue_ids)
+    group by r.id
+    having bool_or(x.is_own)
+  loop
+    if not holder.has_only_own then
+      raise exception 'the dead letters of the exported queues share a queue with other jobs'
+        using errcode = 'JQ004',
+          detail = format('queue "%s"', (select q.name from queue q where q.id = holder.id limit 1)),
+          hint = 'Name that queue too. The export then has all its jobs.';
+    end if;
+    queue_ids := queue_ids || holder.id;
+  end loop;
+  return queue_ids;
+end
+$$;
+
+comment on function _queues_to_export is 'Private: returns the ids of the named queues, and of those that hold their dead letters.';
+
 -- _record_fields: returns the known and the required fields of a type of export record.
 --
 -- Locks:  none.
@@ -38660,6 +39062,8 @@ begin
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
       ('unpark', 'passed_over', '{queue}'),
+      ('schedule', null, '{name,queue,misfire,overlap,priority,payload,paused}'),
+      ('subscription', null, '{queue,pattern}'),
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
@@ -38672,6 +39076,12 @@ begin
     known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
+  elsif type = 'schedule' then
+    known := array(
+      select a.attname::text from pg_attribute a
+      where a.attrelid = 'schedule'::regclass and a.attnum > 0 and not a.attisdropped
+        and a.attname not in ('times', 'changed_at', 'tick_at', 'due_at', 'last_error')
+    ) || 'options'::text;
   end if;
 end
 $$;
@@ -38723,7 +39133,8 @@ comment on function _set_import_lines_read is 'Private: sets the result of _impo
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
---         nevertheless if the stored job has never been claimed or has been cancelled.
+--         nevertheless if the stored job has never been claimed or has been cancelled. A dead
+--         letter counts as claimed, because a purge of the queue in which it died leaves it.
 --         A job that has ended without a row is recognized by the external id of its successor. A
 --         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -38748,7 +39159,8 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers,
+          j.token > 0 or _is_dead_letter(j.payload)
         from job j
         where j.id = l.id
         union all
@@ -38859,10 +39271,40 @@ return jsonb_strip_nulls(
 
 comment on function _to_record is 'Private: converts a row to an export record, without null columns and JSON columns.';
 
+-- _with_letter_queues: returns the given queues and, recursively, every dead-letter queue that they
+-- have had.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _with_letter_queues(queue_ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+      where q.dead_letter_queue_id is not null
+    )
+    table needed);
+end
+$$;
+
+comment on function _with_letter_queues is 'Private: returns the given queues and, recursively, every dead-letter queue that they have had.';
+
 -- export_jobs: returns queues and their jobs as JSON Lines.
 --
 -- Locks:  none.
--- Raises: as _find_queue, _check_options and _export_records.
+-- Raises: as _queues_to_export, _check_options and _export_records.
 -- Notes:  Stable, so all its statements use the snapshot of the call.
 create or replace function export_jobs(queues text[] default null, options jsonb default '{}')
 returns setof text
@@ -38882,30 +39324,29 @@ begin
   perform _check_caller('export_jobs');
   perform _check_options(options);
   queue_ids := case when queues is null then array(select distinct q.id from queue q)
-    else array(select (_find_queue(u.name)).id from unnest(queues) u (name)) end;
+    else _queues_to_export(queues) end;
   return query select '{"type": "header", "format": "pgq_sql.export", "version": 1}'::text;
   return query select _export_records(queue_ids);
   get diagnostics records = row_count;
+  -- Version 1 of the format requires `omitted`.
   return query
-  select jsonb_build_object('type', 'end', 'records', records, 'omitted', jsonb_build_object(
-    'schedules', case when queues is null then (select count(*) from schedule)
-      else (select count(*) from schedule s where s.queue = any (queues collate "C")) end,
-    'subscriptions', (
-      select count(*) from subscription s where s.queue_id = any (queue_ids))))::text;
+  select jsonb_build_object('type', 'end', 'records', records, 'omitted', '{}'::jsonb)::text;
 end
 $$;
 
 comment on function export_jobs is $comment$
-Returns the settings and the live, dead and done jobs of queues, as lines of JSON for `import_jobs`.
+Returns queues with their jobs, schedules and subscriptions, as lines of JSON for `import_jobs`.
 
-All lines come from one snapshot. Schedules and subscriptions are not exported, and the last line
-counts them.
+All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
+letters of the named queues is exported too. The other dead-letter queues, and the queues that an
+`on_failure` names, are exported without their jobs.
 
 Arguments:
   queues: The names of the queues. Null exports all queues.
   options: Reserved. Any key raises JQ005.
 
-Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported.
+Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported, or
+if a queue that holds the dead letters also has other jobs and is not named.
 
 Example:
   select * from pgq_sql.export_jobs(queues => array['emails']);
@@ -38975,13 +39416,14 @@ begin
   insert into import_line select * from unnest(batch);
   perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
+    -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
       jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
     where l.type = 'end';
     return query select * from _apply_import();
     if omitted is not null then
-      raise warning 'an export has no schedules or subscriptions'
+      raise warning 'the release that wrote this export omitted schedules and subscriptions'
         using errcode = '01JQ1',
           detail = format('omitted %s', omitted),
           hint = 'Create those that this database lacks with schedule and subscribe.';
@@ -38996,18 +39438,21 @@ Imports the lines of `export_jobs`.
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
 
+Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
+unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
+call names the latter in a warning. An existing schedule is not changed.
+
 In an existing queue, ready jobs follow the backlog, but groups are ordered by the original run
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead, done or claimed job is skipped if its queue has one with the same id, `enqueued_at`,
-settings, payload and headers, or if its external id names its dead letter. A live job that has been
-cancelled since the export is not skipped. Nor is a live or dead job whose tree or dependencies
-include an imported job, but its copy has no external id or dedup key.
+A dead letter or a dead, done or claimed job is skipped if its queue has one with the same id,
+`enqueued_at`, settings, payload and headers, or if its external id names its dead letter. A live
+job that has been cancelled since the export is not skipped. Nor is a live or dead job whose tree or
+dependencies include an imported job, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
-`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
-warns if the exported queues had schedules or subscriptions, which an export omits.
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
 
 Arguments:
   lines: The next lines of the export, in order. They can be divided among any number of calls in
@@ -39015,7 +39460,8 @@ Arguments:
   options: Reserved. Any key raises JQ005.
 
 Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
-in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+in use, a queue has another policy, or a schedule exists for another queue; JQ005; 25001 above READ
+COMMITTED.
 
 Example:
   create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
@@ -42596,7 +43042,7 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null or target.is_missing;
+  where s.last_error is not null and not _is_paused_by_import(s) or target.is_missing;
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
@@ -49352,6 +49798,23 @@ language sql
 volatile
 return _set_next_maintenance(queue_id, 0);
 
+create or replace function _warn_of_months(what text, period interval, remedy text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if date_trunc('month', period) <> interval '0' then
+    raise warning '% does not follow the calendar', what
+      using errcode = '01JQ1',
+        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
+          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
+        hint = remedy;
+  end if;
+end
+$$;
+
 create or replace function _set_write_limit(writes bigint)
 returns text
 language sql
@@ -49474,6 +49937,8 @@ comment on function _option_keys is 'Private: returns one row for each key that 
 comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
 
 comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+
+comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
 
 comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
 

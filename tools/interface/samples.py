@@ -115,6 +115,10 @@ JOBS = r"""
       begin_step(job_id, token), fail_step(job_id, token, 'refund', 3), release(job_id, token)
     from claim('sagas', 'w');
 
+    -- A schedule and a subscription.
+    select schedule('digest', 'sagas', cron => '0 0 29 2 *', options => '{"keep_done": "1 day"}');
+    select subscribe('sagas.#', 'sagas');
+
     -- A queue with a crash limit.
     select create_queue('images', options => '{"max_crashes": 6}');
     select enqueue('images', '"image"');

@@ -24,7 +24,7 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null or target.is_missing;
+  where s.last_error is not null and not _is_paused_by_import(s) or target.is_missing;
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),

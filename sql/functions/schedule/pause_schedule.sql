@@ -16,7 +16,7 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  where s.name = target.name and not s.paused;
+  where s.name = target.name and (not s.paused or _is_paused_by_import(s));
   return found;
 end
 $$;

@@ -20,7 +20,8 @@ begin
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
     greatest(_now(), target.last_run_at, target.last_skip_at));
-  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  update schedule s set paused = false, tick_at = tick, due_at = tick, last_error = null
+  where s.name = target.name;
   return true;
 end
 $$;

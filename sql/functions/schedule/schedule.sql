@@ -104,6 +104,7 @@ begin
   updated.payload := payload;
   if updated is not distinct from before and options is not distinct from (
     select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
   then
     return false;
   end if;
@@ -118,11 +119,12 @@ begin
       before.paused := true;
       before.tick_at := 'infinity';
     end if;
-    updated.paused := coalesce(before.paused, false);
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
     updated.last_run_at := before.last_run_at;
     updated.last_job_id := before.last_job_id;
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
       when updated.paused
         or (before.cron, before.times, before.every, before.timezone)
           is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
@@ -159,7 +161,7 @@ comment on function schedule is $comment$
 Creates or replaces a named schedule that enqueues a job at each tick.
 
 Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
-omitted arguments return to their defaults, and a pause is kept.
+omitted arguments return to their defaults, and a pause is kept, except that of `import_jobs`.
 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.

@@ -1,7 +1,9 @@
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _import_queues, _import_external_ids, _import_keys and _import_live_jobs.
--- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids and _import_keys.
+-- Locks:  as _import_queues, _import_external_ids, _import_keys, _import_live_jobs and
+--         _import_schedule_records.
+-- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
+--         _import_schedule_records.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -130,6 +132,10 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _import_schedule_records();
+  perform subscribe(l.fields ->> 'pattern', l.fields ->> 'queue')
+  from import_line l where l.type = 'subscription';
+  -- The queue is missing if it was so in the source, or if an earlier release wrote the export.
   perform _warn_of_follow_up_queue(h.name, 'an imported job')
   from (
     select distinct l.fields #>> '{on_failure,queue}'

@@ -39,7 +39,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -75,7 +75,9 @@ begin
   where case
     when l.id is not null then (l.fields ->> 'queue') is distinct from
       (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
-    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
+    when l.type in (
+      'dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts', 'subscription')
+    then
       l.fields ->> 'queue' not in (select v.name from versions v where v.current)
   end
   order by 1

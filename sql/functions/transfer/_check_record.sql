@@ -123,6 +123,10 @@ begin
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
+    when 'schedule' then
+      perform _check_schedule_record(fields);
+    when 'subscription' then
+      perform _check_pattern(given ->> 'pattern');
     else
       null;
   end case;

@@ -3,6 +3,8 @@
 -- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
+--         So are those of their follow-up queues, without which follow-up jobs would be lost.
+--         A move copies schedules and subscriptions itself, and only the queues that it names.
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
 --         error record; see _import_expired_leases.
@@ -27,8 +29,6 @@ declare
   crossing text;
   described bigint[];
 begin
-  -- A queue can be named twice.
-  queue_ids := array(select distinct unnest(queue_ids));
   select format('job %s of queue %s waits for job %s of queue %s',
     l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
     l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
@@ -47,14 +47,8 @@ begin
       using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
   end if;
 
-  described := array(
-    with recursive needed (id) as (
-      select unnest(queue_ids)
-      union
-      select q.dead_letter_queue_id
-      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
-    )
-    table needed);
+  described := _with_letter_queues(
+    queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
   return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
@@ -254,5 +248,25 @@ begin
   from (select * from queue v where v.id = any (queue_ids) offset 0) q
   cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
   order by q.name, p.group_key, p.job_id;
+
+  if _is_moving() then
+    return;
+  end if;
+  return query
+  select (_to_record('schedule', (s.stored).queue, to_jsonb(s.stored)
+      - '{times,changed_at,tick_at,due_at,last_error}'::text[]
+      || jsonb_build_object(
+        'every', _fixed_interval((s.stored).every),
+        'paused', (s.stored).paused and not _is_paused_by_import(s.stored)))
+    || _json_field('payload', (s.stored).payload) || _json_field('headers', (s.stored).headers)
+    || _json_field('options', s.options))::text
+  from _exported_schedules(queue_ids) s
+  order by (s.stored).name;
+
+  return query
+  select _to_record('subscription', names ->> s.queue_id::text, to_jsonb(s) - 'created_at')::text
+  from unnest(queue_ids) q (id)
+  cross join lateral (select * from subscription k where k.queue_id = q.id offset 0) s
+  order by s.queue_id, s.pattern;
 end
 $$;

@@ -32,6 +32,8 @@ begin
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
       ('unpark', 'passed_over', '{queue}'),
+      ('schedule', null, '{name,queue,misfire,overlap,priority,payload,paused}'),
+      ('subscription', null, '{queue,pattern}'),
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
@@ -44,6 +46,12 @@ begin
     known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
+  elsif type = 'schedule' then
+    known := array(
+      select a.attname::text from pg_attribute a
+      where a.attrelid = 'schedule'::regclass and a.attnum > 0 and not a.attisdropped
+        and a.attname not in ('times', 'changed_at', 'tick_at', 'due_at', 'last_error')
+    ) || 'options'::text;
   end if;
 end
 $$;

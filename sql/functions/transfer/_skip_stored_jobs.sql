@@ -6,7 +6,8 @@
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
---         nevertheless if the stored job has never been claimed or has been cancelled.
+--         nevertheless if the stored job has never been claimed or has been cancelled. A dead
+--         letter counts as claimed, because a purge of the queue in which it died leaves it.
 --         A job that has ended without a row is recognized by the external id of its successor. A
 --         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -31,7 +32,8 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers,
+          j.token > 0 or _is_dead_letter(j.payload)
         from job j
         where j.id = l.id
         union all

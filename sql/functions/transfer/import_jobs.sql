@@ -62,13 +62,14 @@ begin
   insert into import_line select * from unnest(batch);
   perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
+    -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
       jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
     where l.type = 'end';
     return query select * from _apply_import();
     if omitted is not null then
-      raise warning 'an export has no schedules or subscriptions'
+      raise warning 'the release that wrote this export omitted schedules and subscriptions'
         using errcode = '01JQ1',
           detail = format('omitted %s', omitted),
           hint = 'Create those that this database lacks with schedule and subscribe.';
@@ -83,18 +84,21 @@ Imports the lines of `export_jobs`.
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
 
+Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
+unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
+call names the latter in a warning. An existing schedule is not changed.
+
 In an existing queue, ready jobs follow the backlog, but groups are ordered by the original run
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead, done or claimed job is skipped if its queue has one with the same id, `enqueued_at`,
-settings, payload and headers, or if its external id names its dead letter. A live job that has been
-cancelled since the export is not skipped. Nor is a live or dead job whose tree or dependencies
-include an imported job, but its copy has no external id or dedup key.
+A dead letter or a dead, done or claimed job is skipped if its queue has one with the same id,
+`enqueued_at`, settings, payload and headers, or if its external id names its dead letter. A live
+job that has been cancelled since the export is not skipped. Nor is a live or dead job whose tree or
+dependencies include an imported job, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
-`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
-warns if the exported queues had schedules or subscriptions, which an export omits.
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
 
 Arguments:
   lines: The next lines of the export, in order. They can be divided among any number of calls in
@@ -102,7 +106,8 @@ Arguments:
   options: Reserved. Any key raises JQ005.
 
 Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
-in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+in use, a queue has another policy, or a schedule exists for another queue; JQ005; 25001 above READ
+COMMITTED.
 
 Example:
   create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;

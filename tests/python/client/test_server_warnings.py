@@ -76,13 +76,22 @@ def test_a_parent_that_ran_after_its_children_gets_no_warning(client, logged):
     assert logged() == []
 
 
-def test_import_without_subscriptions(client, logged):
-    client.import_jobs(list(client.export_jobs()))
+def test_import_of_an_old_export_without_subscriptions(client, logged):
+    lines = list(client.export_jobs())
+    client.import_jobs(lines)
     assert logged() == []
-    client.subscribe("orders.#", "q")
-    client.import_jobs(list(client.export_jobs()))
+    client.import_jobs([*lines[:-1], lines[-1].replace("{}", '{"subscriptions": 1}')])
     (warning,) = logged()
-    assert "an export has no schedules or subscriptions: omitted subscriptions: 1." in warning
+    assert "omitted subscriptions: 1." in warning
+
+
+def test_import_names_the_schedules_that_it_pauses(client, logged):
+    client.schedule("s", "q", cron="@yearly")
+    lines = list(client.export_jobs())
+    client.unschedule("s")
+    client.import_jobs(lines)
+    (warning,) = logged()
+    assert 'the imported schedules are paused until they are resumed or declared: "s"' in warning
 
 
 def test_schedule_that_was_paused_when_it_was_pruned(client, conn, logged):

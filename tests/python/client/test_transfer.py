@@ -146,8 +146,6 @@ def test_what_cannot_be_carried_is_rejected_or_reported(lines, database, client)
         client.import_jobs(lines)
     client.enqueue("routed", {}, depends_on=[client.enqueue("q", {}).job_id])
     assert "Export both queues" in pgq(database, "export", "q", fails=True).err
-    client.subscribe("#", "q")
-    assert "subscriptions are not exported (1 omitted)" in pgq(database, "export").err
 
 
 def test_async_export_reads_one_snapshot(database, client):

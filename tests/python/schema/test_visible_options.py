@@ -142,8 +142,17 @@ def test_a_loss_is_reported_if_the_dead_job_is_not_kept(client):
     assert list(findings(client)) == ["lost follow-up jobs"]
 
 
+def test_an_import_creates_the_follow_up_queue(client, empty_database, die):
+    die(enqueue(client))
+    _install.migrate(empty_database)
+    with Client(empty_database) as target:
+        target.import_jobs(list(client.export_jobs(["q"])))
+        assert target.queue_stats("refunds").ready == 0
+
+
 def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
     client.dead_letter_job(enqueue(client))
+    client.drop_queue("refunds", force=True)
     _install.migrate(empty_database)
     with Client(empty_database) as target:
         target.import_jobs(list(client.export_jobs(["q"])))

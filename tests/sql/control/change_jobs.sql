@@ -50,7 +50,7 @@ select is(pg_temp.change('cancel', '{"payload_has": "p"}', cascade => true),
   'cancelled, cancelled', 'cascade includes the child');
 select create_queue('gone'), enqueue('gone', '"dropped"'), enqueue('q', '"last"');
 select dead_letter(job_id, token) from unnest('{gone,q}'::text[]) n, claim(n, 'w');
-select drop_queue('gone');
+select drop_queue('gone', force => true);
 select is(pg_temp.change('redrive', '{"state": "dead"}'), 'parent ended, queue dropped, redriven',
   'jobs that cannot be redriven do not stop the batch');
 select is(pg_temp.states(), 'orphan:dead dropped:dead last:ready', 'and they stay dead');

@@ -145,7 +145,7 @@ select create_queue('left'), create_queue('right', dead_letter_queue => 'other')
 select pg_temp.put('p', 'q'), pg_temp.put('p2', 'plain');
 select pg_temp.put('a', 'left', 'p'), pg_temp.put('b', 'right', 'p2');
 select pg_temp.put('below', 'plain', 'a');
-select pg_temp.kill('p'), pg_temp.kill('p2'), drop_queue('left'), drop_queue('right');
+select pg_temp.kill('p'), pg_temp.kill('p2'), drop_queue('left', true), drop_queue('right', true);
 select is((select count(*) from redrive_queue('letters')), 1::bigint,
   'a dead child in a dropped queue does not stop a replay');
 select is((select count(*) from redrive(array[pg_temp.id('p2')])), 1::bigint,
@@ -251,7 +251,7 @@ select pg_temp.reset();
 select create_queue(name, dead_letter_queue => 'letters') from string_to_table('gone small', ' ') name;
 select pg_temp.put('a', 'q'), pg_temp.put('b', 'q'), pg_temp.put('c', 'gone'), pg_temp.put('d', 'small');
 select pg_temp.kill(p) from string_to_table('a b c d', ' ') p;
-select drop_queue('gone'), alter_queue('small', max_payload => 2);
+select drop_queue('gone', true), alter_queue('small', max_payload => 2);
 select pg_temp.put('ordinary', 'letters');
 select enqueue('letters', '{"schema": "pgq_sql.dead-letter.v1", "queue": "q", "payload": "e",
   "restore_data": {"max_attempts": 0}}');

@@ -12,7 +12,7 @@ select enqueue('q', '"short"', group_key => 'a', options => '{"keep_dead": "1 h"
   enqueue('q', '"long"', group_key => 'c', options => '{"keep_dead": "3 h"}'),
   enqueue('kept', '"blocker"', group_key => 'a');
 select dead_letter_job(job_id) from jobs;
-select drop_queue('q');
+select drop_queue('q', force => true);
 select create_queue('q', dead_group => 'block');
 select results_eq(
   'select queue from blocked_groups()', $$ values ('kept') $$, 'a dropped queue has no groups');

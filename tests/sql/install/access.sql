@@ -7,7 +7,7 @@ create role pgq_test_worker;
 create role pgq_test_observer;
 create role pgq_test_admin;
 create role pgq_test_stranger;
-select plan(38 + (select count(*) * 5 from _capabilities())::int);
+select plan(42 + (select count(*) * 5 from _capabilities())::int);
 select create_queue('q');
 
 select grant_access('pgq test Producer', 'producer');

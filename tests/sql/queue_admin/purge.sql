@@ -70,7 +70,7 @@ select pause_queue('q');
 select is(purge_queue('q'), 3::bigint, 'a paused queue can be purged');
 select throws_ok($$ select purge_queue('nowhere') $$, 'JQ001', null, 'an unknown queue');
 select throws_ok($$ select purge_queue(null) $$, '22023', null, 'a null queue');
-select drop_queue('q');
+select drop_queue('q', force => true);
 select throws_ok($$ select purge_queue('q') $$, 'JQ001', null, 'a dropped queue');
 
 select * from finish();

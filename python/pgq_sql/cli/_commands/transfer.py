@@ -1,6 +1,5 @@
 """Commands that export and import queues with their jobs."""
 
-import json
 import sys
 from collections.abc import Callable, Iterator
 from itertools import repeat
@@ -28,7 +27,8 @@ def export(
 ) -> None:
     """Write queues and their jobs to stdout.
 
-    The output is JSON Lines, from one snapshot.
+    The output is JSON Lines, from one snapshot. It includes the queues' dead letters, schedules and
+    subscriptions.
     """
     client = ctx.client
     with progress("lines written", None, quiet=ctx.as_json or sys.stdout.isatty()) as show:
@@ -42,9 +42,6 @@ def export(
             raise
         except OSError as error:
             fail(f"cannot write the export: {error.strerror}", FAILED)
-    for kind, count in json.loads(line)["omitted"].items():
-        if count:
-            print(f"pgq: {kind} are not exported ({count} omitted)", file=sys.stderr)
 
 
 def _write_utf8(text: str) -> None:
@@ -64,7 +61,7 @@ def import_(
 ) -> Result:
     """Import the output of export.
 
-    The import is one transaction. The jobs get new ids.
+    The import is one transaction. The jobs get new ids, and new schedules are paused.
     """
     client = ctx.client
     with progress("lines read", None, quiet=ctx.as_json) as show:

@@ -194,7 +194,10 @@ class Controlling(BaseClient):
         return count
 
     def drop_queue(self, queue: str, *, force: bool = False, conn: Joinable | None = None) -> int:
-        """Drop a queue and return the number of jobs deleted. Deleting jobs requires `force`."""
+        """Drop a queue and return the number of jobs deleted.
+
+        `force` is required if the queue has live or dead jobs, or if an `on_failure` names it.
+        """
         count: int = self._value(conn, "drop_queue", queue=queue, force=force)
         return count
 
