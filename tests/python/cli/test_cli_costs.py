@@ -94,7 +94,7 @@ def test_a_large_replay_has_a_notice(client, database):
 
 def test_the_dead_jobs_of_a_dropped_queue_count(client, database):
     kill(client, 4)
-    client.drop_queue("q")
+    client.drop_queue("q", force=True)
     result = pgq(database, "discard", "--queue", "q", "--yes")
     assert (NOTICE in result.err, result.out) == (True, "4 dead jobs discarded\n")
 

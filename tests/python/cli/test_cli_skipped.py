@@ -161,7 +161,7 @@ def test_a_locked_job_beside_an_orphan_fails_the_redrive(database, client):
 
 def test_jobs_that_no_repeat_can_change_are_named_without_failing(database, client):
     dropped = kill(client)
-    client.drop_queue("q")
+    client.drop_queue("q", force=True)
     client.create_queue("q", max_attempts=1)
     for command in ("redrive -q q", "discard -q q --yes"):
         result = pgq(database, *command.split())

@@ -101,7 +101,7 @@ def test_redrive_includes_trees_and_reports_jobs_that_stay_dead(client):
         client.enqueue(queue, {}, parent_id=parent)
     fail_ready_jobs(client)
     fail_ready_jobs(client, "other")
-    client.drop_queue("other")
+    client.drop_queue("other", force=True)
     for parent in client.claim("q", "x", 10):
         client.dead_letter(parent.job_id, parent.token)
     client.discard_dead([3])

@@ -101,26 +101,13 @@ def test_schedule_that_was_paused_when_it_was_pruned(client, conn, logged):
     assert 'schedule "s" is paused, as it was when it was pruned' in warning
 
 
-@pytest.mark.parametrize(
-    "call",
-    [
-        "schedule('s', 'q', every => %s)",
-        "next_runs(every => %s)",
-        "declare_schedules('app', array[jsonb_build_object("
-        "'name', 's', 'queue', 'q', 'every', %s::text)])",
-        """enqueue('q', dedup_key => 'k', dedup_for => %s, options => '{"dedup_aligned": true}')""",
-    ],
-)
-def test_a_period_with_months(client, conn, call):
+def test_a_stored_schedule_that_is_declared_in_months(client, conn):
     conn.add_notice_handler(_server_warnings.log_warning)
-    for period, days in {"1 month": "30", "1 year": "365.25", "3 months 1 day": "91"}.items():
-        with _server_warnings.collected_warnings() as warnings:
-            conn.execute(f"select pgq_sql.{call}", [period])
-        (warning,) = warnings
-        assert f"is always {days} days" in warning
+    client.schedule("s", "q", every=timedelta(days=30))
     with _server_warnings.collected_warnings() as warnings:
-        conn.execute(f"select pgq_sql.{call}", ["400 days"])
-    assert warnings == []
+        conn.execute("select pgq_sql.schedule('s', 'q', every => '1 month')")
+    (warning,) = warnings
+    assert "does not follow the calendar" in warning
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ JOBS = r"""
     select enqueue('gone', '0'), enqueue('routed', '0'), enqueue('q', '0', group_key => 'blocked');
     select dead_letter(job_id, token, 'fatal')
     from unnest('{gone,routed,q}'::text[]) n, claim(n, 'w');
-    select drop_queue('gone'), pause_queue('routed');
+    select drop_queue('gone', true), pause_queue('routed');
     select enqueue('q', '"blocked"', group_key => 'blocked');
     select enqueue('q', 'null', dedup_key => 'window', dedup_for => '1 h');
     select ack(job_id, token, 'null') from claim('q', 'w');
@@ -169,7 +169,7 @@ def test_imported_settings_do_not_shorten_retention_after_a_drop(client, target)
     (job,) = target.claim("q", "w")
     target.dead_letter(job.job_id, job.token)
     target.import_jobs(client.export_jobs())
-    target.drop_queue("q")
+    target.drop_queue("q", force=True)
     target.sweep()
     assert target.count_matching({"state": "dead"}) == 1
 

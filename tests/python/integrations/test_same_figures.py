@@ -74,7 +74,7 @@ def populate(dsn, shards):
             client.create_queue("again")
             kill("again", n)
             if n == 2:
-                client.drop_queue("again")
+                client.drop_queue("again", force=True)
 
         client.create_queue("paused")
         client.enqueue_many("paused", [1, 2, 3, 4])

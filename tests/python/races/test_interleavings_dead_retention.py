@@ -57,6 +57,6 @@ def test_sweep_skips_a_locked_job_that_blocked_a_group_of_a_dropped_queue(stage)
     given = [
         "alter_queue('q', dead_group => 'block', keep_dead => '1 hour')",
         "dead_letter_job(job_id) from enqueue('q', group_key => 'g')",
-        "drop_queue('q')",
+        "drop_queue('q', true)",
     ]
     stage.race(Race(given, LOCK_JOB, PURGE, 0, [], then={PURGE: 1}))

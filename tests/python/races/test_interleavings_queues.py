@@ -153,7 +153,7 @@ def test_a_dropped_queue_leaves_no_job_behind(stage, race):
 def test_job_redriven_during_a_drop_is_dead_lettered_again(stage):
     given = [*claimed, "dead_letter(1, 1)"]
     final_jobs = [(1, "dead", 0, 1)]
-    stage.race(Race(given, "redrive(array[1])", DROP, 0, final_jobs, then={DROPPED: 1}))
+    stage.race(Race(given, "redrive(array[1])", FORCE, 0, final_jobs, then={DROPPED: 1}))
     assert stage.select("discard_dead(queue => 'q')") == 1
 
 

@@ -127,7 +127,8 @@ def test_a_move_that_cannot_ask_refuses(cluster, front, queue):
 def test_a_forced_move_copies_only_the_named_queue(cluster):
     router.move(cluster.dsn, ["orders"], 2, force=True)
     with Client(cluster.shards[2]) as shard:
-        assert [queue.queue for queue in shard.list_queues()] == ["orders"]
+        with pytest.raises(QueueNotFound):
+            shard.queue_stats("refunds")
         assert [(one.name, one.paused) for one in shard.list_schedules()] == [("s", False)]
 
 

@@ -228,7 +228,7 @@ def test_a_move_names_the_on_failure_queue_first(cluster, clients, holder, moved
     def warn(text):
         seen.append((text, old.queue_stats(moved[0]).paused))
 
-    router.move(cluster.dsn, moved, 2, warn=warn)
+    router.move(cluster.dsn, moved, 2, force=True, warn=warn)
     assert len(seen) == bool(staying)
     for text, was_paused in seen:
         assert f'queue "alerts", which the on_failure of {holder} ' in text

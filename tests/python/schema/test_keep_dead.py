@@ -185,7 +185,7 @@ def test_a_replacement_takes_the_option_of_the_new_call(q):
 
 def test_the_option_applies_after_the_queue_is_dropped(q):
     _, kept = die(q), die(q, "3 days")
-    q.execute("select drop_queue('q')")
+    q.execute("select drop_queue('q', true)")
     assert dead_after(q, "2 days") == kept
     assert dead_after(q, "2 days") == []
 

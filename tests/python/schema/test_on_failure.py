@@ -129,7 +129,7 @@ def test_no_policy_absorbs_a_follow_up_job(client, policy):
 
 def test_a_dropped_queue_causes_a_warning(client, conn):
     job = client.enqueue("q", options=HOOK).job_id
-    client.drop_queue("hooks")
+    client.drop_queue("hooks", force=True)
     notices = []
     conn.add_notice_handler(lambda notice: notices.append(notice.message_primary))
     conn.execute("select pgq_sql.dead_letter_job(%s)", [job])
