@@ -38706,7 +38706,7 @@ $$;
 
 comment on function _import_queues is 'Private: inserts the queue records of an import. Returns the ids of queues that existed.';
 
--- _import_schedule_records: inserts the schedules of an import, paused so that a copy fires nothing.
+-- _import_schedule_records: inserts the schedules of an import, paused so that none fires.
 --
 -- Locks:  the rows that it writes.
 -- Raises: JQ004 if a schedule exists for another queue; the warning 01JQ1.
@@ -38762,7 +38762,7 @@ begin
 end
 $$;
 
-comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that a copy fires nothing.';
+comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that none fires.';
 
 -- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
 --
@@ -38975,7 +38975,7 @@ $$;
 
 comment on function _queue_of_job is 'Private: returns the queue id of a live or dead job, or null.';
 
--- _queues_to_export: returns the ids of the named queues, and of those that hold their dead letters.
+-- _queues_to_export: returns the ids of the named queues and of those with their dead letters.
 --
 -- Locks:  none.
 -- Raises: as _find_queue; JQ004 if a dead-letter queue that is not named also has other jobs.
@@ -38992,9 +38992,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  queue_ids bigint[] := array(select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
+  queue_ids bigint[] := array(
+    select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
   reachable constant bigint[] := _with_letter_queues(queue_ids);
-  origins constant text[] := array(select distinct q.name from queue q where q.id = any (reachable));
+  origins constant text[] := array(
+    select distinct q.name from queue q where q.id = any (reachable));
   holder record;
 begin
   for holder in
@@ -39017,7 +39019,8 @@ begin
     if not holder.has_only_own then
       raise exception 'the dead letters of the exported queues share a queue with other jobs'
         using errcode = 'JQ004',
-          detail = format('queue "%s"', (select q.name from queue q where q.id = holder.id limit 1)),
+          detail = format('queue "%s"',
+            (select q.name from queue q where q.id = holder.id limit 1)),
           hint = 'Name that queue too. The export then has all its jobs.';
     end if;
     queue_ids := queue_ids || holder.id;
@@ -39026,7 +39029,7 @@ begin
 end
 $$;
 
-comment on function _queues_to_export is 'Private: returns the ids of the named queues, and of those that hold their dead letters.';
+comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
 
 -- _record_fields: returns the known and the required fields of a type of export record.
 --

@@ -2471,7 +2471,7 @@ begin
 end
 $$;
 
-comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that a copy fires nothing.';
+comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that none fires.';
 
 create or replace function _insert_restored_job(ended done_job)
 returns text
@@ -3617,9 +3617,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  queue_ids bigint[] := array(select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
+  queue_ids bigint[] := array(
+    select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
   reachable constant bigint[] := _with_letter_queues(queue_ids);
-  origins constant text[] := array(select distinct q.name from queue q where q.id = any (reachable));
+  origins constant text[] := array(
+    select distinct q.name from queue q where q.id = any (reachable));
   holder record;
 begin
   for holder in
@@ -3642,7 +3644,8 @@ begin
     if not holder.has_only_own then
       raise exception 'the dead letters of the exported queues share a queue with other jobs'
         using errcode = 'JQ004',
-          detail = format('queue "%s"', (select q.name from queue q where q.id = holder.id limit 1)),
+          detail = format('queue "%s"',
+            (select q.name from queue q where q.id = holder.id limit 1)),
           hint = 'Name that queue too. The export then has all its jobs.';
     end if;
     queue_ids := queue_ids || holder.id;
@@ -3651,7 +3654,7 @@ begin
 end
 $$;
 
-comment on function _queues_to_export is 'Private: returns the ids of the named queues, and of those that hold their dead letters.';
+comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
 
 create or replace function _recheck_groups(queue_id bigint, keys text[])
 returns bigint

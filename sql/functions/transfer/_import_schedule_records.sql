@@ -1,4 +1,4 @@
--- _import_schedule_records: inserts the schedules of an import, paused so that a copy fires nothing.
+-- _import_schedule_records: inserts the schedules of an import, paused so that none fires.
 --
 -- Locks:  the rows that it writes.
 -- Raises: JQ004 if a schedule exists for another queue; the warning 01JQ1.

@@ -1,4 +1,4 @@
--- _queues_to_export: returns the ids of the named queues, and of those that hold their dead letters.
+-- _queues_to_export: returns the ids of the named queues and of those with their dead letters.
 --
 -- Locks:  none.
 -- Raises: as _find_queue; JQ004 if a dead-letter queue that is not named also has other jobs.
@@ -15,9 +15,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  queue_ids bigint[] := array(select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
+  queue_ids bigint[] := array(
+    select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
   reachable constant bigint[] := _with_letter_queues(queue_ids);
-  origins constant text[] := array(select distinct q.name from queue q where q.id = any (reachable));
+  origins constant text[] := array(
+    select distinct q.name from queue q where q.id = any (reachable));
   holder record;
 begin
   for holder in
@@ -40,7 +42,8 @@ begin
     if not holder.has_only_own then
       raise exception 'the dead letters of the exported queues share a queue with other jobs'
         using errcode = 'JQ004',
-          detail = format('queue "%s"', (select q.name from queue q where q.id = holder.id limit 1)),
+          detail = format('queue "%s"',
+            (select q.name from queue q where q.id = holder.id limit 1)),
           hint = 'Name that queue too. The export then has all its jobs.';
     end if;
     queue_ids := queue_ids || holder.id;
