@@ -41,8 +41,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Many jobs of queue {{ $labels.queue }} wait behind other jobs of their groups.
-          description: "Run: pgq groups largest {{ $labels.queue }}"
+          summary: Jobs of queue {{ $labels.queue }} are held up by other jobs of their groups.
+          description: "Run: pgq doctor"
 
       - alert: PgqLongRunningJob
         expr: pgq_stall_seconds{kind="running"} > 0

@@ -648,7 +648,7 @@ class SeriesPoint:
 
 @dataclass(frozen=True, slots=True)
 class CrashingJob:
-    """A row of `crashing_jobs`. The job's lease has expired `crashes` times in a row."""
+    """A row of `crashing_jobs`. The job has crashed `crashes` times in a row."""
 
     queue: str
     task: str | None

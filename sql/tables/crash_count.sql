@@ -1,7 +1,7 @@
--- crash_count: how many leases of a job have expired in a row, for max_crashes and crashing_jobs.
+-- crash_count: how many times in a row a job has crashed, for max_crashes and crashing_jobs.
 --
--- A row applies until the job's next lease ends, so settling a job need not touch this table. Rows
--- are never updated, so a claim does not wait for a sweep that deletes an outdated one.
+-- A row applies until the job's next lease ends, so settling a job need not touch this table. Only
+-- a row that applies is updated, so no call waits for a sweep that deletes an outdated one.
 create table crash_count (
   job_id bigint not null,
   token bigint not null,

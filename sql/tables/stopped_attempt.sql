@@ -1,4 +1,4 @@
--- stopped_attempt: the entries of job_error whose leases expired after announce_stop.
+-- stopped_attempt: the entries of job_error whose leases expired in a stop or an outage.
 --
 -- _slowly_failing_jobs disregards them. Ending a job does not delete its rows:
 -- _sweep_stopped_attempts does that later.

@@ -1,7 +1,8 @@
--- stopping_lease: the leases whose consumer has called announce_stop. Their expiry is no crash.
+-- stopping_lease: the leases that announce_stop or report_outage has exempted.
 --
+-- Their expiry is no crash.
 -- A row applies until the job gets another token, so settling a job need not touch this table. Rows
--- are never updated, and the table is empty except after a consumer has stopped.
+-- are never updated, and the table is empty except after a stop or an outage.
 create table stopping_lease (
   job_id bigint not null,
   token bigint not null,

@@ -11,7 +11,7 @@ from ..words import Backoff, DedupMode, OnDead
 from ._catalog import OPTIONS
 
 UNLIMITED: Final = 1_000_000_000
-"""Stands for no limit in `group_limit`, and in the `rate_limit` of `set_group_limits`."""
+"""Stands for no limit in `max_crashes` and in the limits of groups."""
 
 
 class ItemOptions(TypedDict, total=False):

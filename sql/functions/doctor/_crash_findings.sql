@@ -1,4 +1,4 @@
--- _crash_findings: returns doctor's findings about jobs whose leases keep expiring.
+-- _crash_findings: returns doctor's findings about jobs that keep crashing.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -11,16 +11,13 @@ as $$
 begin
   return query
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
-    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+    concat(format('job %s has crashed %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
     _expired_lease_hint() || 'If so, this number keeps rising. '
-      || coalesce((
-        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
-          trim_scale(o.value::numeric))
-        from queue q
-        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
-        where q.name = c.queue collate "C" and q.current
-      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
+      || coalesce(
+        'The queue''s max_crashes dead-letters it at ' || _crash_limit(c.job_id)
+          || ' crashes in a row. ',
+        'Set the queue''s max_crashes to dead-letter such jobs, unless it is an outbox. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place

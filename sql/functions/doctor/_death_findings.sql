@@ -37,7 +37,7 @@ begin
   -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
   -- severity is lower than in _crash_findings.
   (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
-    format('%s or more jobs have died of an expired lease in 24 hours, such as job %s',
+    format('%s or more jobs have died of a crash in 24 hours, such as job %s',
       count(*), max(e.id)),
     _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
       || _listing_hint(jsonb_build_object(

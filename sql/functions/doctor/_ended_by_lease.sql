@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A dead job keeps no other record of this. _expiry_errors and _max_crashes_error write
+-- Notes:  A dead job keeps no other record of this. _expiry_errors and _fatal_crash_error write
 --         these errors.
 create or replace function _ended_by_lease(error text)
 returns text

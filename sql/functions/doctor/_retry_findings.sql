@@ -25,7 +25,7 @@ begin
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
       and not _is_outbox_job(j.max_attempts, j.headers)
-      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      -- A job is not at fault if its lease expired in an announced stop or a reported outage.
       and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
         and _is_stop_announced(j.id, j.token))
       -- CASE makes the cheap test run first.

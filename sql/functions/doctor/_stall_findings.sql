@@ -1,5 +1,5 @@
 -- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
--- failing jobs that hold slots, and schedules that skip their ticks.
+-- failing jobs that hold groups or slots, and schedules that skip their ticks.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -25,6 +25,24 @@ begin
       || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
+  order by q.name;
+
+  return query
+  select 'warning', 'failing job holds group', format('queue "%s"', q.name),
+    concat(
+      format('job %s has held group "%s" for %s',
+        h.job_id, left(h.key, 200), date_trunc('second', h.duration)),
+      '; failing jobs hold ' || nullif(h.groups, 1) || ' or more groups'),
+    'The group waits until the job succeeds or dies. Fix the cause and promote the job, or end it '
+      'with dead_letter_job. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'ids', array[h.job_id]))
+  from queue q
+  cross join lateral (
+    select g.*, count(*) over () as groups from _held_groups(q, clock) g
+    order by g.duration desc, g.job_id
+    limit 1
+  ) h
+  where q.current
   order by q.name;
 
   return query

@@ -1,4 +1,4 @@
--- crashing_jobs: returns the live jobs whose leases keep expiring.
+-- crashing_jobs: returns the live jobs that keep crashing.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -41,7 +41,7 @@ end
 $$;
 
 comment on function crashing_jobs is $comment$
-Returns the live jobs whose leases have expired three or more times in a row.
+Returns the live jobs that have crashed three or more times in a row, as `max_crashes` counts.
 
 `crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
 queue, with the most crashes first. A job with three crashes may only have shared its workers with

@@ -20,6 +20,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
@@ -66,10 +67,10 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
-functions and privileges of the installation. It also reports transactions that the owner of the
-schema cannot see. Later versions may add findings.
+It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
+failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
+storage, and the functions and privileges of the installation. It also reports transactions that the
+owner of the schema cannot see. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.

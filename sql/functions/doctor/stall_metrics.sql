@@ -31,8 +31,9 @@ begin
   cross join lateral (
     values
       ('failing', f.duration),
-      ('group', (
-        select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
+      ('group', greatest(
+        (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
+        (select max(h.duration) from _held_groups(q, clock) h))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -54,7 +55,7 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
-* `group`: `backlog behind group`. The time for which the first job has been due.
+* `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.

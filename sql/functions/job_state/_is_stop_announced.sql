@@ -1,4 +1,4 @@
--- _is_stop_announced: returns whether announce_stop was called for the lease with this token.
+-- _is_stop_announced: returns whether announce_stop or report_outage has exempted this lease.
 --
 -- Locks:  none.
 -- Raises: nothing.

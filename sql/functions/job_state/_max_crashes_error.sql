@@ -14,30 +14,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  crashes integer;
-  max_crashes numeric;
-  lease_token bigint;
+  error constant text := _fatal_crash_error(job_id);
 begin
-  -- The row of crash_count does not yet count this lease.
-  select c.crashes + 1, (
-    select o.value::numeric from queue_option o
-    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
-  into crashes, max_crashes, lease_token
-  from crash_count c
-  cross join lateral (
-    select x.lane_id, x.token from job x
-    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
-    offset 0
-  ) j
-  where c.job_id = _max_crashes_error.job_id;
-
-  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
-  -- had begun to stop.
-  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
-    and not _is_stop_announced(job_id, lease_token)
-  then
-    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  if error is null then
+    return null;
   end if;
-  return null;
+  -- A lease is no crash if it ended at max_run_time, which has another error, or if its consumer
+  -- has exempted it.
+  return (
+    select error from job j
+    where j.id = job_id and _expiry_errors(array[job_id]) = array[_expiry_error()]
+      and not _is_stop_announced(j.id, j.token));
 end
 $$;

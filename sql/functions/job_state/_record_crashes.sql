@@ -1,4 +1,4 @@
--- _record_crashes: counts the expired leases of these jobs.
+-- _record_crashes: counts the current attempts of these jobs as crashes.
 --
 -- Locks:  as _sweep_crash_counts. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.

@@ -1,5 +1,5 @@
--- _record_stopped_attempts: records that the leases of these jobs have expired after announce_stop,
--- and passes the count of crashes and the state as a suspect on to their next attempts.
+-- _record_stopped_attempts: records that the leases of these jobs have expired in a stop or an
+-- outage, and passes the count of crashes and the state as a suspect on to the next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.

@@ -32,7 +32,7 @@ declare
 begin
   if retryable is not null then
     -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
-    -- begun to stop.
+    -- begun to stop, or has reported an outage.
     stopped := array(
       select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
     crashed := array(select unnest(unrenewed) except select unnest(stopped));

@@ -34,10 +34,10 @@ begin
     raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
       left(options['max_backlog']::text, 50) using errcode = '22023';
   end if;
-  if options['max_crashes'] <> 'null' and not _is_number_between(
+  if options['max_crashes'] not in ('null', to_jsonb(unlimited())) and not _is_number_between(
     options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
   then
-    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+    raise exception 'max_crashes is % but must be an integer from % to 1000000, or unlimited()',
       left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
       using errcode = '22023', hint = format(
         'A healthy job can share %s crashes with the job that causes them.',

@@ -3,7 +3,8 @@
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
 -- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
---         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
+--         max_crashes gets its default instead. A queue without that option or group_rate_limit has
+--         no such limit, so unlimited() removes them.
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
 language plpgsql
@@ -19,6 +20,11 @@ begin
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
+  end if;
+  if options['max_crashes'] = to_jsonb(unlimited()) then
+    options['max_crashes'] := 'null';
+  elsif coalesce(options['max_crashes'] = 'null', 'max_crashes' = any (reset)) then
+    options['max_crashes'] := '6';
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id

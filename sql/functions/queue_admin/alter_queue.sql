@@ -139,10 +139,10 @@ Arguments:
   dead_group: What a dead job does to its group: `skip` or `block`.
   notify: Whether idle consumers are notified of new jobs.
   max_payload: The maximum size of a payload in bytes of JSON text.
-  reset: The names of settings to restore to their defaults, and of options to remove.
+  reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
-  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
-    option.
+  options: A JSON object with the options of `create_queue` to change. A JSON null restores an
+    option's default.
 
 Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 

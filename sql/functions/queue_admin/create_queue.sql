@@ -78,7 +78,7 @@ begin
   insert into given_retry_limit select created.version where retry_max_delay = '5 min';
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
-  perform _set_queue_options(created.id, options, '{}');
+  perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
   return true;
 end
@@ -130,17 +130,19 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
-  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
-    attempts left. 4 to 1000000. The default is no limit. It also applies to existing jobs. A
-    healthy job can crash three times beside a faulty one, and twice more for each further one.
-    An expiry in an outage counts, and one at `max_run_time` does not. Any other end of an attempt,
-    or a redrive, resets the count.
+  max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
+    left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
+    to those of an outbox. A crash is an expired lease, or the action `crash` of `settle_and_claim`.
+    `announce_stop` and `report_outage` exempt a lease. Any other end of an attempt, such as at
+    `max_run_time`, or a redrive, resets the count. A healthy job can crash three times beside a
+    faulty one, and twice more for each further one. A queue without a limit has no row for this
+    option in `queue_options`.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
+    applies with a warning.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 

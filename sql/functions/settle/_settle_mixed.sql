@@ -65,7 +65,7 @@ begin
     -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
-    perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
+    perform _check_choice('action', batch.action, '{ack,retry,crash,release,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -74,6 +74,7 @@ begin
           batch.ids, batch.tokens, case when results is not null then batch.results end))
       when 'retry' then array(
         select outcome from retry_many(batch.ids, batch.tokens, batch.errors, batch.delays))
+      when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
@@ -100,7 +101,7 @@ begin
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
       when u.action = 'release' then 'released'
-      when u.action = 'retry' then
+      when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'

@@ -1,4 +1,4 @@
--- unlimited: returns the value that stands for no limit on a group.
+-- unlimited: returns the value that stands for no limit.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -11,9 +11,10 @@ security definer
 return 1000000000;
 
 comment on function unlimited is $comment$
-Returns 1000000000, which stands for no limit on a group.
+Returns 1000000000, which stands for no limit.
 
-Pass it as `group_limit`, `group_rate_limit`, or the `rate_limit` of `set_group_limits`.
+Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
+`set_group_limits`.
 
 Example:
   select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());

@@ -67,7 +67,7 @@ def test_queues(database, client, conn):
         "select attname::text from pg_attribute"
         " where attrelid = 'pgq_sql.queues'::regclass and attnum > 0"
     )
-    assert set(mails) - {"retry_window"} == {name for (name,) in columns.fetchall()}
+    assert set(mails) - {"retry_window", "max_crashes"} == {name for (name,) in columns.fetchall()}
     header, item, other = table(database, "queues")
     assert header[:3] == ["queue", "paused", "max attempts"]
     assert item[:2] == ["idle", "yes"]

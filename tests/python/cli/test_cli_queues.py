@@ -47,7 +47,7 @@ def test_max_run_time_of_queue_and_job(database, client):
 
 
 def test_group_order_is_set_and_reset(database, conn):
-    options = "select name, value from pgq_sql.queue_options"
+    options = "select name, value from pgq_sql.queue_options where name = 'group_order'"
     pgq(database, "create", "q", "--group-order", "round_robin")
     assert conn.execute(options).fetchall() == [("group_order", "round_robin")]
     pgq(database, "alter", "q", "--reset", "group-order")

@@ -188,6 +188,7 @@ def call_every_method(call, role, forever):
     record("wait_for_children", kept.job_id, kept.token)
     record("rerun_for_children", kept.job_id, kept.token, 0, [1])
     record("announce_stop", [kept.job_id], [kept.token])
+    record("report_outage", [kept.job_id], [kept.token])
     record("save_retry_state", kept.job_id, kept.token, 1, state=PAYLOAD, error=SPECIAL[:30])
     record("get_retry_state", kept.job_id)
     record("restart_attempts", kept.job_id, kept.token)

@@ -51,7 +51,8 @@ def test_rate_interval_is_a_timedelta(client, settings):
 @pytest.mark.parametrize("settings", [ORDER_AND_BACKLOG, {"options": ORDER_AND_BACKLOG}])
 def test_order_and_backlog_are_declared_reset_and_altered(client, conn, settings):
     def stored():
-        return dict(conn.execute("select name, value from pgq_sql.queue_options").fetchall())
+        query = "select name, value from pgq_sql.queue_options where name <> 'max_crashes'"
+        return dict(conn.execute(query).fetchall())
 
     tasks = Tasks(client)
     tasks.queue("declared", **settings)

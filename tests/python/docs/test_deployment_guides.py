@@ -85,7 +85,7 @@ def test_each_alert_query_detects_its_condition(conn, connect, roles):
         select pgq_sql.create_queue('routed', dead_letter_queue => 'letters');
     """)
     # Sessions of other tests on the same server can cause findings about vacuum.
-    assert [monitor.execute(query).fetchall() for query in queries[1:]] == [[], []]
+    assert [monitor.execute(query).fetchall() for query in queries[1:]] == [[]]
 
     for queue in "mails", "routed":
         conn.execute("select pgq_sql.enqueue_many(%s, array['1', '2']::jsonb[])", [queue])
@@ -94,9 +94,10 @@ def test_each_alert_query_detects_its_condition(conn, connect, roles):
         )
     set_clock(conn, "clock_timestamp()", 360)
 
-    findings, dead, letters = (monitor.execute(query).fetchall() for query in queries)
+    findings, letters = (monitor.execute(query).fetchall() for query in queries)
     assert ("backlog", 'queue "mails"') in [row[:2] for row in findings]
-    assert (dead, letters) == ([("mails", 1)], [("routed", 1)])
+    dying = [row[1] for row in findings if row[0] == "jobs are dying"]
+    assert (dying, letters) == (['queue "mails"', 'queue "routed"'], [("routed", 1)])
     assert "backlog" in pgq(roles["shop_monitor"], "doctor").out
     assert pgq(UNREACHABLE, "doctor", fails=True).code == 3
 

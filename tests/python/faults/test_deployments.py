@@ -142,5 +142,5 @@ def test_a_job_that_kills_its_workers_dies_alone(fleet, conn):
     figures = fleet.finish()
     assert (figures["done"], figures["refunds"]) == (JOBS, 1)
     assert conn.execute("select payload, attempt, error from pgq_sql.dead_jobs").fetchall() == [
-        ("kill", MAX_CRASHES, "max_crashes reached: the lease expired 6 times in a row")
+        ("kill", MAX_CRASHES, "max_crashes reached: the job crashed 6 times in a row")
     ]

@@ -87,7 +87,8 @@ def test_worker_and_commands_start_on_the_newest_schema(package, database, conn)
     listed = old_pgq(package, database, "jobs", "--state", "ready", "--json")
     assert [job["payload"] for job in json.loads(listed)] == ["by command"]
     assert "q" in old_pgq(package, database, "stats").split()
-    assert json.loads(old_pgq(package, database, "doctor", "--json")) == []
+    findings = json.loads(old_pgq(package, database, "doctor", "--json"))
+    assert [one["finding"] for one in findings] == ["jobs are dying"]
 
 
 def test_router_forwards_to_upgraded_shards(

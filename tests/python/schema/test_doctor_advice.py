@@ -79,6 +79,8 @@ def test_a_job_that_repeats_needs_a_longer_lease(conn):
 def test_a_job_that_died_of_its_lease_needs_a_longer_one(conn, options, runs):
     conn.execute("select pgq_sql.alter_queue('q', options => %s)", [options])
     assert runs_of_a_slow_job(conn) == runs
+    assert len(follow(conn, hints(conn)["jobs are dying"])) == 1
+    wait(conn, timedelta(minutes=10))
 
     query = """select severity, finding, hint from pgq_sql.doctor() where subject = 'queue "q"'"""
     ((severity, finding, hint),) = conn.execute(query)
@@ -94,7 +96,7 @@ def test_a_job_that_died_of_its_lease_needs_a_longer_one(conn, options, runs):
 def test_a_job_that_exceeds_max_run_time_needs_no_more_attempts(conn):
     conn.execute("""select pgq_sql.alter_queue('q', options => '{"max_run_time": "10 s"}')""")
     assert runs_of_a_slow_job(conn) == 5
-    assert hints(conn) == {}
+    assert hints(conn).keys() == {"jobs are dying"}
 
 
 def test_the_advice_for_an_outage_does_not_repeat_a_slow_job_more_often(conn):

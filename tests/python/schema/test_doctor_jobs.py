@@ -16,7 +16,7 @@ def test_blocked_group(client):
     client.enqueue("pay", 0, group_key="g")
     (job,) = client.claim("pay", "w")
     client.retry(job.job_id, job.token, error="HTTP 502")
-    assert client.doctor() == [], "no job waits yet"
+    assert found(client, "blocked group") == [], "no job waits yet"
     for n in range(3):
         client.enqueue("pay", n, group_key="g")
     client.enqueue("pay", 0, group_key="other")
@@ -27,7 +27,7 @@ def test_blocked_group(client):
         assert one.detail.endswith(f"job {job.job_id}")
         client.claim("pay", "w", 10)
     client.unblock_group("pay", "g")
-    assert client.doctor() == []
+    assert [one.finding for one in client.doctor()] == ["jobs are dying"]
 
 
 def test_outbox_fails(client, conn):

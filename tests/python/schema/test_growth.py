@@ -152,6 +152,7 @@ CALLS = {
     "get_steps": "get_steps({scheduled})",
     "wait_for_any": f"wait_for_any({LEASE}, 'wait', array['a', 'b'])",
     "announce_stop": f"announce_stop({LEASES})",
+    "report_outage": f"report_outage({LEASES})",
     "save_retry_state": f"save_retry_state({LEASE}, 1, '1', 'error')",
     "get_retry_state": "get_retry_state({scheduled})",
     "restart_attempts": f"restart_attempts({LEASE})",

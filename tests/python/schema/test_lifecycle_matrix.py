@@ -23,7 +23,7 @@ OTHER_FUNCTIONS = {
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
     " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
     " poll_queues wait_begin wait_end require_lease claim_delay_ms repair announce_stop"
-    " poll_queues_expecting_commits wait_advice",
+    " poll_queues_expecting_commits wait_advice report_outage",
 }
 # These tables may have rows until the queue is dropped, and the next ones always. Every other table
 # must be empty when the jobs are gone.

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import AbandonLease, Client, CrashingJob, Worker
+from pgq_sql import UNLIMITED, AbandonLease, Client, CrashingJob, Worker
 from pgq_sql._db._server_warnings import _log_once
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.web import create_app
@@ -40,7 +40,7 @@ def test_the_third_crash_is_reported_until_the_job_ends(client, job_id, database
     (job,) = client.claim("q", "w")
     assert client.crashing_jobs() == [CrashingJob("q", "resize", job_id, 3)]
     assert findings(client) == [
-        ("warning", f'the lease of job {job_id} has expired 3 times in a row; task "resize"')
+        ("warning", f'job {job_id} has crashed 3 times in a row; task "resize"')
     ]
     assert samples(client) == [({"queue": "q", "task": "resize"}, 1)]
     assert f"job {job_id} crashed 3 times" in pgq(database, "tasks").out
@@ -76,7 +76,7 @@ def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplo
         wait_until(lambda: client.get_job(job_id).state == "dead")
     assert warned == {3: False, 4: True}
     assert (
-        f"dead-lettering job {job_id}: max_crashes reached: the lease expired 4 times in a row"
+        f"dead-lettering job {job_id}: max_crashes reached: the job crashed 4 times in a row"
         in caplog.messages
     )
 
@@ -102,10 +102,20 @@ def test_attempts_that_are_added_after_a_death_are_no_crash_limit(client, databa
 
 
 def test_the_cli_sets_shows_and_resets_the_option(database):
-    pgq(database, "create", "q", "--max-crashes", "6")
-    assert pgq_json(database, "queues")[0]["max_crashes"] == 6
-    assert pgq_json(database, "alter", "q", "--reset", "max-crashes")["changed"]
+    pgq(database, "create", "q", "--max-crashes", "unlimited")
     assert pgq_json(database, "queues")[0].get("max_crashes") is None
+    assert re.search(r"(?is)max crashes.*unlimited", pgq(database, "queues").out)
+    assert pgq_json(database, "alter", "q", "--reset", "max-crashes")["changed"]
+    assert pgq_json(database, "queues")[0]["max_crashes"] == 6
+    assert "crashes" not in pgq(database, "queues").out.lower()
+
+
+def test_an_imported_queue_stays_without_a_limit(client, job_id, server, template):
+    client.alter_queue("q", max_crashes=UNLIMITED)
+    with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
+        target.import_jobs(client.export_jobs())
+        crash(target, job_id, times=7)
+        assert target.get_job(job_id).state == "ready"
 
 
 def test_an_import_keeps_the_option_and_counts_again(client, job_id, server, template):

@@ -428,6 +428,8 @@ def step_calls(session):
     _, (token,) = leases(session, 1, "stepped")
     found["wait_for_any with a signal"] = plans("wait_for_any(%s, %s, 'c', null)", job, token)
     found["announce_stop"] = plans("announce_stop(array[%s], array[%s])", job, token)
+    found["report_outage"] = plans("report_outage(array[%s], array[%s])", job, token)
+    found["crash limit"] = plans("_crash_limit(%s)", job)
     found["stopped attempts"] = plans("_record_stopped_attempts(array[%s])", job)
     found["restart_attempts"] = plans("restart_attempts(%s, %s)", job, token)
     found["fail_step"] = plans("fail_step(%s, %s, 'failing', 3)", job, token)

@@ -105,6 +105,100 @@ class TestGroupBacklog:
         assert (details(client, "backlog behind group"), stalls(client)) == ([], {})
 
 
+def fail(client, job_id, delay=timedelta(hours=1)):
+    """Fail one attempt of a job, and let a claim park the jobs behind it."""
+    client.promote(job_id)
+    (job,) = (one for one in client.claim("q", "w", 8) if one.job_id == job_id)
+    client.retry(job_id, job.token, "rejected", delay=delay)
+    client.claim("q", "w", 8)
+
+
+class TestHeldGroup:
+    FINDING = "failing job holds group"
+
+    @pytest.fixture
+    def head(self, client, at):
+        at(0)
+        first, _ = (client.enqueue("q", group_key=ODD, max_attempts=9).job_id for _ in range(2))
+        return first
+
+    def test_one_job_waits_for_15_minutes(self, client, at, web, head):
+        fail(client, head)
+        at(899)
+        assert (details(client, self.FINDING), stalls(client)) == ([], {})
+        at(901)
+        assert details(client, self.FINDING) == [f'job {head} has held group "{ODD}" for 00:15:01']
+        assert stalls(client) == {"group": 901}
+        assert linked_jobs(web, self.FINDING) == {head}
+        client.dead_letter_job(head)
+        assert details(client, self.FINDING) == []
+
+    def test_the_time_begins_with_the_first_failure(self, client, at, head):
+        client.claim("q", "w", 8, visibility_timeout=timedelta(hours=1))
+        at(1000)
+        assert details(client, self.FINDING) == []
+        client.retry(head, 1, "rejected")
+        at(1500)
+        fail(client, head)
+        assert details(client, self.FINDING) == []
+        at(2000)
+        assert stalls(client) == {"group": 1000}
+
+    @pytest.mark.parametrize(("failures", "findings"), [(2, 0), (3, 1)])
+    def test_a_running_job_needs_three_failures(self, client, at, head, failures, findings):
+        for _ in range(failures):
+            fail(client, head)
+        at(3601)
+        assert len(client.claim("q", "w", 8)) == 1
+        assert len(details(client, self.FINDING)) == findings
+
+    def test_a_job_must_have_waited(self, client, at):
+        fail(client, client.enqueue("q", group_key="g").job_id)
+        at(1000)
+        client.enqueue("q", group_key="g")
+        client.claim("q", "w", 8)
+        assert details(client, self.FINDING) == []
+        at(2000)
+        assert stalls(client) == {"group": 1000}
+
+    def test_a_group_that_advances_in_another_slot_is_not_held(self, client, at, head):
+        fail(client, head)
+        client.alter_queue("q", group_limit=2)
+        client.enqueue("q", group_key=ODD)
+        client.claim("q", "w", 8, visibility_timeout=timedelta(hours=1))
+        at(1000)
+        assert client.queue_stats("q").waiting == 1
+        assert details(client, self.FINDING) == []
+
+    def test_pauses_are_exempt(self, client, at, head):
+        fail(client, head)
+        at(1000)
+        client.pause_group("q", ODD)
+        assert stalls(client) == {}
+        client.resume_group("q", ODD)
+        client.claim("q", "w", 8)
+        assert stalls(client) == {"group": 1000}
+        client.pause_queue("q")
+        assert (details(client, self.FINDING), stalls(client)) == ([], {})
+
+
+@pytest.mark.parametrize("letters", [None, "letters"])
+def test_deaths_are_reported_for_ten_minutes(client, at, web, letters):
+    client.create_queue("letters")
+    client.create_queue("origin", max_attempts=1, dead_letter_queue=letters)
+    client.enqueue("origin")
+    (job,) = client.claim("origin", "w")
+    client.retry(job.job_id, job.token, "rejected")
+    client.purge_queue("letters")
+    at(599)
+    (found,) = (one for one in client.doctor() if one.finding == "jobs are dying")
+    assert (found.severity, found.subject) == ("warning", 'queue "origin"')
+    assert found.detail == "the latest job died 00:09:59 ago"
+    assert re.search(r'(?s)jobs are dying</b>.*?href="/dead\?queue=origin"', web.get("/").text)
+    at(601)
+    assert details(client, "jobs are dying") == []
+
+
 class TestLongRunningJob:
     @pytest.mark.parametrize(
         ("runs", "mean", "longest", "limit"),

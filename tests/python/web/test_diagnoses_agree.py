@@ -314,8 +314,10 @@ def test_every_source_gives_the_same_account(way, conn, client, database, caplog
 
     # Other tests on the same server can cause findings about vacuum.
     findings = [one for one in client.doctor() if one.subject.startswith(("queue ", "worker "))]
-    assert ", ".join(sorted(one.finding for one in findings)) == way.findings
-    assert all(way.advice in one.hint for one in findings)
+    causes = [one for one in findings if one.finding != "jobs are dying"]
+    assert len(findings) - len(causes) == bool(deaths)
+    assert ", ".join(sorted(one.finding for one in causes)) == way.findings
+    assert all(way.advice in one.hint for one in causes)
 
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         overview, page, listing, dead = (

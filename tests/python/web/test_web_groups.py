@@ -93,7 +93,7 @@ def test_group_limits_of_a_queue(web, client, conn):
     assert 'name="group_limit" value="unlimited"' in web.get(path).text
     assert form(web, path)(group_rate_interval="soon").status_code == 400
     form(web, path)(group_rate_limit="unlimited", group_rate_interval="")
-    assert conn.execute("select * from pgq_sql.queue_options").fetchall() == []
+    assert conn.execute("select from pgq_sql.queue_options where name ~ 'group'").fetchall() == []
 
 
 def test_the_pages_of_the_list_have_each_group_once(web, client):

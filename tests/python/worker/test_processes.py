@@ -130,6 +130,33 @@ def test_a_crash_fails_only_its_job(client, conn, payload, ending):
 
 
 @slow
+def test_the_deaths_of_children_reach_the_crash_limit(client, conn, caplog):
+    client.alter_queue("q", max_attempts=42, retry_delay=0 * SECOND)
+    assert run(client, ["exit_3"]).dead == 1
+    assert column(conn, "attempt", "dead_jobs") == [6]
+    assert column(conn, "error", "dead_jobs") == [
+        "max_crashes reached: the job crashed 6 times in a row\n"
+        "ChildProcessError: the handler's process exited with status 3"
+    ]
+    assert "dead-lettered: ChildProcessError" in messages(caplog.records, logging.ERROR)[0]
+
+
+@slow
+@pytest.mark.parametrize(
+    ("consumer", "payloads"),
+    [
+        (Consumer(app.dispatch, timeout=SECOND / 5), ["hang"]),
+        (BatchConsumer(app.dispatch_each), ["pid", "exit_3"]),
+    ],
+    ids=["timeout", "batch"],
+)
+def test_a_timeout_or_the_death_of_a_batch_is_no_crash(client, conn, consumer, payloads):
+    client.alter_queue("q", max_attempts=5, max_crashes=4, retry_delay=0 * SECOND)
+    run(client, payloads, {"q": consumer})
+    assert column(conn, "attempt", "dead_jobs") == [5] * len(payloads)
+
+
+@slow
 def test_a_timeout_ends_the_child_its_processes_and_its_statement(client, conn, caplog):
     handlers = {"q": Consumer(app.dispatch, timeout=SECOND)}
     assert run(client, ["hang", "hang_in_statement", "pid"], handlers).acked == 1

@@ -6,9 +6,9 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Worker
+from pgq_sql.worker._core._announcer import Announcer
 from pgq_sql.worker._core._dispatcher import Dispatcher
 from pgq_sql.worker._core._exchange import Exchange
-from pgq_sql.worker._core._stop_announcer import StopAnnouncer
 from support.install.upgrade import column
 from support.postgres.servers import wait_until
 from support.worker.handlers import every_worker, note, until_noted, wait_for_note
@@ -104,7 +104,7 @@ def test_the_call_is_repeated_after_a_connection_error(client, conn, proxy):
 def begun(monkeypatch):
     """The list of the announcers that were told to begin."""
     found = []
-    monkeypatch.setattr(StopAnnouncer, "begin", lambda self: found.append(self))
+    monkeypatch.setattr(Announcer, "begin", lambda self: found.append(self))
     return found
 
 

@@ -65,7 +65,7 @@ from (values
   ('cdcdcdc', 'dead attempt 7 crashes 0 limit none')
 ) v (events, expected);
 select is((select last_error from all_jobs where queue = 'cdcdcdc'),
-  'max_crashes reached: the lease expired 4 times in a row', 'only the crashes are counted');
+  'max_crashes reached: the job crashed 4 times in a row', 'only the crashes are counted');
 select is(pg_temp.blame('dddddd'), null, 'doctor does not blame a job for deployments');
 select pg_temp.expire('dddddd', 'c');
 select is(pg_temp.blame('dddddd'), 'jobs keep failing', 'but reports it after a crash');
@@ -114,7 +114,7 @@ select is(pg_temp.described('limited'), 'ready attempt 4 crashes 3 limit 1', 'an
 
 select matches(hint, 'max_crashes dead-letters it at 4 crashes', 'doctor names an existing limit')
 from doctor() where finding = 'job keeps crashing' and subject = 'queue "limited"';
-select alter_queue('limited', reset => '{max_crashes}');
+select alter_queue('limited', options => jsonb_build_object('max_crashes', unlimited()));
 select matches(hint, 'Set the queue''s max_crashes', 'and advises a missing one')
 from doctor() where finding = 'job keeps crashing' and subject = 'queue "limited"';
 

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(39);
+select plan(59);
 select setseed(0);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
@@ -48,7 +48,7 @@ $$;
 
 select throws_ok(
   format($$ select create_queue('q', options => '{"max_crashes": %s}') $$, v), '22023',
-  format('max_crashes is %s but must be an integer from 4 to 1000000', v))
+  format('max_crashes is %s but must be an integer from 4 to 1000000, or unlimited()', v))
 from unnest(array['3', '4.5', '"5"', '1000001']) v;
 
 select create_queue(name, max_attempts => 42, options => '{"max_crashes": 4}')
@@ -81,7 +81,7 @@ select is_empty($$ select from find_jobs('{"state": "retrying"}') $$,
   'a job that the next sweep dead-letters is not retrying');
 select sweep_queue('q');
 select results_eq($$ select reason, last_error from all_jobs where queue = 'q' $$,
-  $$ values ('max attempts exceeded', 'max_crashes reached: the lease expired 4 times in a row') $$,
+  $$ values ('max attempts exceeded', 'max_crashes reached: the job crashed 4 times in a row') $$,
   'the error names the option');
 select is((select count(*) from jobs where queue = 'hooks'), 1::bigint, 'on_failure runs');
 select is((select count(*) from job_errors where job_id = pg_temp.id('a')), 4::bigint,
@@ -93,8 +93,9 @@ select is(pg_temp.listed('q'), 'a:ready:3', 'a redrive restarts the count');
 select restart_attempts(job_id, token) from claim('q', 'w');
 select pg_temp.crash('q', 3);
 select is(pg_temp.listed('q'), 'a:ready:3', 'so does restart_attempts');
-select alter_queue('q', reset => '{max_crashes}'), pg_temp.crash('q', 4);
-select is(pg_temp.listed('q'), 'a:ready:7', 'without the option there is no limit');
+select alter_queue('q', options => jsonb_build_object('max_crashes', unlimited()));
+select pg_temp.crash('q', 4);
+select is(pg_temp.listed('q'), 'a:ready:7', 'unlimited() removes the limit');
 select alter_queue('q', options => '{"max_crashes": 5.0}'), pg_temp.crash('q', 1);
 select is(pg_temp.listed('q'), 'a:dead:8', 'a new limit applies at the next crash');
 
@@ -150,6 +151,81 @@ select _lock_limit_usage(_find_queue('limited'));
 select is((select token from job where id = pg_temp.id('h')), 5::bigint, 'the lease is revoked');
 select sweep_queue('limited');
 select is(pg_temp.listed('limited'), 'limited3:dead:4 h:dead:4', 'and keeps its count');
+
+-- The default.
+create function pg_temp.limit_of(name text) returns integer language sql as $$
+  select value::integer from queue_options o where o.queue = $1 and o.name = 'max_crashes'
+$$;
+select create_queue('usual', max_attempts => 42), enqueue('usual', '"u"');
+select pg_temp.crash('usual', 9);
+select is(pg_temp.listed('usual'), 'u:dead:6', 'the default is 6');
+select is(alter_queue('usual', reset => '{max_crashes}'), false, 'a reset then changes nothing');
+select create_queue('null', options => '{"max_crashes": null}');
+select create_queue('none', options => null);
+select is(array[pg_temp.limit_of('null'), pg_temp.limit_of('none')], '{6,6}', 'null means 6');
+select create_queue('free', options => jsonb_build_object('max_crashes', unlimited()));
+select alter_queue('free', max_attempts => 9, options => '{"max_backlog": 1}');
+select is(pg_temp.limit_of('free'), null, 'other changes leave a queue without a limit');
+select alter_queue('free', reset => '{max_crashes}');
+select is(pg_temp.limit_of('free'), 6, 'a reset restores the default');
+select alter_queue('free', reset => '{max_crashes}', options => '{"max_crashes": 9}');
+select is(pg_temp.limit_of('free'), 9, 'unless the call has a value');
+select alter_queue('free', options => '{"max_crashes": null}');
+select is(pg_temp.limit_of('free'), 6, 'a null restores it too');
+
+select create_queue('outbox'), enqueue_outbox('outbox', 'remote', '"o"');
+select pg_temp.crash('outbox', 9);
+select matches(pg_temp.listed('outbox'), ':ready:9$', 'an outbox job is exempt');
+select matches(hint, 'unless it is an outbox', 'and doctor promises no death')
+from doctor() where finding = 'job keeps crashing' and subject = 'queue "outbox"';
+
+-- Claims a queue's job for each action, and returns the outcomes of these.
+create function pg_temp.report(name text, variadic actions text[]) returns text
+language plpgsql as $$
+declare
+  action text;
+  outcomes text[];
+begin
+  foreach action in array actions loop
+    perform pg_temp.pass('10 min');
+    outcomes := outcomes || array(
+      select s.outcome
+      from claim(name, 'w') c, settle_and_claim('{}', 'w', 0, array[c.job_id], array[c.token],
+        array[action], errors => '{killed}', error_details => array['{"signal": 9}'::jsonb]) s);
+  end loop;
+  return array_to_string(outcomes, ' ');
+end
+$$;
+select create_queue('child', max_attempts => 42, options => '{"max_crashes": 4}');
+select enqueue('child', '"k"');
+select is(pg_temp.report('child', 'crash', 'crash', 'crash'), 'retried retried retried',
+  'the action crash is a retry');
+select is(pg_temp.listed('child'), 'k:scheduled:3', 'with a backoff');
+select is((select crashes from crashing_jobs() where queue = 'child'), 3, 'that is counted');
+select is_empty($$ select from suspect where job_id = pg_temp.id('k') $$, 'and makes no suspect');
+select is(pg_temp.report('child', 'retry', 'crash', 'crash', 'crash', 'crash'),
+  'retried retried retried retried dead', 'a failure restarts the count, and the limit applies');
+select is((select last_error from all_jobs where queue = 'child'),
+  E'max_crashes reached: the job crashed 4 times in a row\nkilled', 'the error has both causes');
+select results_eq($$ select count(*), count(details), min(error), max(error) from job_errors
+  where job_id = pg_temp.id('k') $$, $$ values (8::bigint, 8::bigint, 'killed', 'killed') $$,
+  'the history has each attempt once');
+
+select redrive(array[pg_temp.id('k')]);
+select pg_temp.crash('child', 1), pg_temp.report('child', 'crash', 'crash'), pg_temp.pass('10 min');
+select is(array(
+    select s.outcome
+    from claim('child', 'w') j, settle_and_claim('{}', 'w', 0, array_fill(j.job_id, '{3}'),
+      array[j.token - 1, j.token, j.token], '{crash,crash,crash}', resent => '{f,f,t}') s),
+  '{gone,dead,dead}', 'both kinds of crash add up; stale and resent items are as for a retry');
+
+select enqueue('child', '"last"', max_attempts => 2);
+select is(pg_temp.report('child', 'crash', 'crash'), 'retried dead', 'max_attempts still applies');
+select is((select last_error from all_jobs where job_id = pg_temp.id('last')), 'killed',
+  'with the error of the attempt');
+select enqueue('child', '"near"', options => '{"max_run_time": "1 s"}');
+select is(pg_temp.report('child', 'crash', 'crash', 'crash', 'crash'),
+  'retried retried retried dead', 'a crash counts in a lease that ends at max_run_time');
 
 select count(*) from sweep();
 select results_eq($$ select crashes from crash_count where job_id = pg_temp.id('g') $$, array[3],

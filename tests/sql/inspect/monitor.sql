@@ -94,7 +94,7 @@ select ok(alter_queue('a_1', reset => '{max_backlog}'), 'reset removes an option
 select create_queue('n', options => jsonb_build_object('max_backlog', n))
 from generate_series(5, 6) n;
 select is(array_agg(o::text), '{"(n,max_backlog,5)"}', 'an existing queue keeps its options')
-from queue_options o;
+from queue_options o where name = 'max_backlog';
 select ok(alter_queue('n', options => '{"max_backlog": null}'), 'null removes an option');
 select throws_ok($$ select alter_queue('n', options => '{"max_backlog": "1"}') $$, '22023');
 

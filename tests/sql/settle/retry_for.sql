@@ -8,7 +8,7 @@ select create_queue('day', options => '{"retry_for": "1 day", "max_backlog": 5}'
 select results_eq(
   $$ select max_attempts, retry_delay, retry_max_delay from queues where queue = 'day' $$,
   $$ values (42, interval '1 s', interval '1 hour') $$, 'the settings for one day');
-select is((select array_agg(name::text) from queue_options), '{max_backlog}',
+select set_eq('select name::text from queue_options', array['max_backlog', 'max_crashes'],
   'the option itself is not stored');
 select ok(not alter_queue('day', options => '{"retry_for": "24 hours"}'), 'it can be repeated');
 

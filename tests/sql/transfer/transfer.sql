@@ -83,8 +83,8 @@ from import_jobs((pg_temp.lines('copy'))[4:]);
 select lives_ok('set constraints all immediate', 'a complete import can commit');
 select results_eq($$ select pg_temp.records('copy') $$, $$ select pg_temp.records('q') $$,
   'the jobs keep their fields and order');
-select is(array(select o::text from queue_options o where queue = 'copy'),
-  '{"(copy,max_backlog,7)"}', 'the queue keeps its options');
+select is(array(select o::text from queue_options o where queue = 'copy' order by name),
+  '{"(copy,max_backlog,7)","(copy,max_crashes,6)"}', 'the queue keeps its options');
 select is(array(select error from get_job_errors(pg_temp.id('retried'))), '{first}',
   'the errors belong to the new id');
 select is(job_id, pg_temp.id('keyed'), 'so does the key') from enqueue('copy', dedup_key => 'k');

@@ -145,6 +145,10 @@ def batch(jobs):
     return [None, {"read only": jobs[1].payload}, DeadLetter("third")]
 
 
+def dispatch_each(jobs):
+    return [dispatch(job) for job in jobs]
+
+
 def loads(text):
     if text == '"unreadable"':
         raise ValueError(text)

@@ -22,7 +22,9 @@ OLDER = _releases.path()[1:-1]
 PREVIOUS = OLDER[-1]
 
 # An upgrade from 0010 or earlier omits these indexes, as test_history_indexes.py verifies.
-UNEXPECTED_FINDINGS = "select * from pgq_sql.doctor() where subject <> 'indexes of history'"
+# The sample data has jobs that have just died.
+UNEXPECTED_FINDINGS = """select * from pgq_sql.doctor()
+    where subject <> 'indexes of history' and finding <> 'jobs are dying' """
 RETIRED = [key.name for key in _releases.retired(NEWEST) if key.kind == "function"]
 """The functions that the newest release has only for running calls of the previous one."""
 

@@ -64,6 +64,7 @@ INLINED = [
     "_last_failed_run",
     "_latest_failures",
     "_group_stall",
+    "_parked_groups",
     "_skipping_schedules",
     "_has_unknown_task",
     "_is_postponed",

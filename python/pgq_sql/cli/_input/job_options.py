@@ -34,10 +34,7 @@ RUN_OPTIONS: dict[str, object] = {
     ],
     "retry_for": Annotated[
         Any,
-        duration_option(
-            "Keep retrying for this long. Chooses the attempts and delays."
-            " Also set the queue's max_crashes."
-        ),
+        duration_option("Keep retrying for this long. Chooses the attempts and delays."),
     ],
     "visibility_timeout": Annotated[Any, duration_option("Duration of a lease.")],
     **RETRY_OPTIONS,

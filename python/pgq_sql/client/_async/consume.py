@@ -350,6 +350,15 @@ class Consuming(BaseClient):
         valid: int = await self._value(conn, "announce_stop", job_ids=job_ids, tokens=tokens)
         return valid
 
+    async def report_outage(
+        self, job_ids: Sequence[int], tokens: Sequence[int], *, conn: AsyncJoinable | None = None
+    ) -> None:
+        """Record that these leases have expired in a database outage, so that they are no crashes.
+
+        `Worker` makes this call itself.
+        """
+        await self._rows(conn, "report_outage", job_ids=job_ids, tokens=tokens)
+
     async def save_retry_state(
         self,
         job_id: int,

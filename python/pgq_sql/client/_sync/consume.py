@@ -344,6 +344,15 @@ class Consuming(BaseClient):
         valid: int = self._value(conn, "announce_stop", job_ids=job_ids, tokens=tokens)
         return valid
 
+    def report_outage(
+        self, job_ids: Sequence[int], tokens: Sequence[int], *, conn: Joinable | None = None
+    ) -> None:
+        """Record that these leases have expired in a database outage, so that they are no crashes.
+
+        `Worker` makes this call itself.
+        """
+        self._rows(conn, "report_outage", job_ids=job_ids, tokens=tokens)
+
     def save_retry_state(
         self,
         job_id: int,

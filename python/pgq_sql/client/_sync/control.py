@@ -73,10 +73,10 @@ class Controlling(BaseClient):
             max_attempts: The maximum number of attempts of a job, including the first. The default
                 is 5.
             retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
-                retry settings that the call does not give. An expired lease is retried at once, so
-                also set `max_crashes`.
-            max_crashes: A job is dead when this many of its leases expire in a row, even if it has
-                attempts left. At least 4. The default is no limit.
+                retry settings that the call does not give.
+            max_crashes: A job is dead when it has crashed this many times in a row, even if it has
+                attempts left. An expired lease and the death of a child process are crashes. At
+                least 4, or `UNLIMITED`. The default is 6.
             visibility_timeout: The duration of a lease, from the claim. A `Worker` extends the
                 lease while the job runs; `max_run_time` limits the attempt. The default is 30
                 seconds.

@@ -57,8 +57,10 @@ def without_hidden(found: Finding) -> Finding:
 
 def jobs_link(request: Request, found: Finding) -> str | None:
     """Return the URL of the jobs that a finding concerns, or None if it concerns no jobs."""
+    queue = found.subject.removeprefix('queue "').removesuffix('"')
+    if found.finding == "jobs are dying":
+        return url(request, "/dead", queue=queue)  # this page also has the dead letters
     if found.finding in _STATES:
-        queue = found.subject.removeprefix('queue "').removesuffix('"')
         return url(request, "/jobs", queue=queue, state=_STATES[found.finding])
     if not (literal := _FILTER.search(found.hint)):
         return None

@@ -6,7 +6,7 @@ import math
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from typing import Protocol
@@ -40,10 +40,17 @@ class Leases:
     """Renews leases in batches in a dedicated thread, and reports those that are lost."""
 
     def __init__(
-        self, access: DatabaseAccess, events: LeaseEvents, renew_interval: timedelta | None = None
+        self,
+        access: DatabaseAccess,
+        events: LeaseEvents,
+        renew_interval: timedelta | None = None,
+        report_outage: Callable[[Sequence[HeldJob]], None] | None = None,
     ) -> None:
         self._access = access
         self._events = events
+        self._report_outage = report_outage
+        self._outage_until = -math.inf
+        """The end of the last period in which the database could not renew leases."""
         self._interval = None if renew_interval is None else renew_interval.total_seconds()
         self._jobs: dict[int, HeldJob] = {}  # by id(job)
         self._notified: dict[str, float] = {}
@@ -107,10 +114,17 @@ class Leases:
             return min([unknown, *map(self._renew_at, others)])
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
-        """Forget jobs whose claims have ended."""
+        """Forget jobs whose claims have ended, and report those that an outage has let expire."""
         with self._changed:
-            for job in jobs:
-                self._jobs.pop(id(job), None)
+            interrupted = [
+                job
+                for job in jobs
+                if self._jobs.pop(id(job), None) is not None
+                and job._claim.starts_at < self._outage_until
+                and job._claim.expires_at <= time.monotonic()
+            ]
+        if interrupted and self._report_outage:
+            self._report_outage(interrupted)
 
     def close(self, timeout: float) -> None:
         """Stop the thread, waiting up to `timeout` seconds for it."""
@@ -126,6 +140,7 @@ class Leases:
                 self._renew_around_locks(jobs)
             except Exception as error:
                 pause = self._access.outage.failed("leases", error)
+                self._outage_until = time.monotonic() + pause
             else:
                 pause = 0.0
                 self._access.outage.recovered("leases")
@@ -194,6 +209,9 @@ class Leases:
         timeout = min(job._claim.length for job in jobs) * RENEW_AFTER / 2
         with self._access.session(timeout) as session:
             rows = session.call("heartbeat_many", lock_timeout, **ids_and_tokens(jobs))
+        if any(sent_at < job._claim.expires_at <= time.monotonic() for job in jobs):
+            # No call has failed, but the worker waited too long, as for a new connection.
+            self._outage_until = time.monotonic()
         lost = []
         for job, (_, _, outcome, until, observed_at) in zip(jobs, rows, strict=True):
             claim = job._claim

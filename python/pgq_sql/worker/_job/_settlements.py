@@ -76,6 +76,13 @@ class Settlement:
     in_doubt: bool = False
     """True if it was sent without a response, so that it may have been committed."""
     rejections: int = 0
+    is_crash: bool = False
+    """Whether the job has killed its child process."""
+
+    @property
+    def action(self) -> str:
+        """The action in `settle_and_claim`."""
+        return "crash" if self.is_crash and self.verb == "retry" else self.verb
 
     @property
     def error_details(self) -> JsonText | None:

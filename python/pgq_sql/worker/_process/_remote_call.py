@@ -127,4 +127,7 @@ class RemoteCall:
             return released(call.jobs)
         log_location(call.jobs[0], child.last_location)
         consumer = call.consumer._for_job(call.jobs[0])._for_crash()
-        return from_exception(consumer, call.jobs, error)
+        settlements = from_exception(consumer, call.jobs, error)
+        # Any job of a batch can be the cause, and the others must not die with it.
+        settlements[0].is_crash = len(settlements) == 1
+        return settlements
