@@ -313,6 +313,9 @@ declare
 begin
   perform set_config(_setting_name('links'), '', true);
   perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
   return null;
 end
 $$;

@@ -38,10 +38,10 @@ Ended: TypeAlias = Literal["acked", "dead", "cancelled"]
 
 # Outcomes of settling a job or extending its lease.
 Acked: TypeAlias = Literal["acked", "lost", "gone"]
-Dead: TypeAlias = Literal["dead", "lost", "gone"]
+Dead: TypeAlias = Literal["dead", "cancelled", "lost", "gone"]
 Extended: TypeAlias = Literal["extended", "lost", "gone"]
-Released: TypeAlias = Literal["released", "lost", "gone"]
-Retried: TypeAlias = Literal["retried", "dead", "lost", "gone"]
+Released: TypeAlias = Literal["released", "cancelled", "lost", "gone"]
+Retried: TypeAlias = Literal["retried", "dead", "cancelled", "lost", "gone"]
 
 # Outcomes of steps, waits and signals.
 Saved: TypeAlias = Literal["saved", "existing", "lost", "gone"]

@@ -10,7 +10,8 @@
 -- With a window, the row outlives its job and the key's next window reuses it. Sweeps delete unused
 -- keys within two minutes. sweep_at is rounded to a whole minute so that most updates of a busy key
 -- are HOT. Under a held snapshot, an index on `until` would instead accumulate dead entries that
--- every producer of the key must scan.
+-- every producer of the key must scan. If the job outlives the window, so does the row: the key is
+-- free, but `replace` must find its predecessor.
 --
 -- A row with a window can also be a receipt of deliver_outbox, which has no job.
 --

@@ -13,6 +13,10 @@
 -- dependency that is met (_is_letter_link); the ack of a real dependency is never recorded. The
 -- job's rows are deleted with that row, and a replay gives the job its old id again.
 --
+-- A job that `replace` or `debounce` adds beside a live job is its successor, and has that
+-- predecessor as a dependency (_is_predecessor_link). The link never gets an outcome, so the
+-- successor runs however its predecessor ends, and on_dead does not apply.
+--
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
 -- it, and _repair_job_links deletes it.
@@ -29,6 +33,9 @@ declare
 begin
   perform set_config(_setting_name('links'), '', true);
   perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
   return null;
 end
 $$;

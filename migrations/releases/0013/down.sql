@@ -9,4 +9,31 @@ end $$;
 -- Release 0012 would never delete the recovery cursors, which have the lowest ids.
 delete from mark where lane_id < -(2 ^ 62)::bigint;
 
+create or replace function _link_committed()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
+    || _pending_link_flags();
+begin
+  perform set_config(_setting_name('links'), '', true);
+  perform _flag_linked(ids);
+  return null;
+end
+$$;
+
+-- Release 0012 takes a predecessor for an ordinary dependency, whose death must not cancel the
+-- successor. A job with other prerequisites needs its on_dead for those.
+update job j
+set on_dead = 'run'
+where not _is_subscriber() and j.id = any (array(
+  select l.job_id
+  from link l
+  where _is_predecessor_link(l.child, l.result)
+    and not exists (select from link k where k.job_id = l.job_id and k.on_id <> l.on_id)));
+
 -- At the next downgrade.

@@ -9,6 +9,26 @@ begin
     {group_throttle, comment}}');
 end $$;
 
+create or replace function _link_committed()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
+    || _pending_link_flags();
+begin
+  perform set_config(_setting_name('links'), '', true);
+  perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
+  return null;
+end
+$$;
+
 -- After the definitions.
 
 -- A subscriber receives each of the following changes from its publisher.

@@ -53,6 +53,11 @@ class Drained:
         return self._count("released")
 
     @property
+    def cancelled(self) -> int:
+        """The number of runs that failed or were released after a newer job took the dedup key."""
+        return self._count("cancelled")
+
+    @property
     def waiting(self) -> int:
         """The number of runs that ended in `wait_for`, `wait_for_children` or `sleep`."""
         return self._count("waiting")

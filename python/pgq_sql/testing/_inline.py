@@ -42,7 +42,7 @@ class Run:
     job: Job
     """The job as passed to the handler."""
     outcome: str
-    """One of acked, retried, dead, released, waiting and lost; see `Drained`."""
+    """One of acked, retried, dead, released, cancelled, waiting and lost; see `Drained`."""
     error: str | None = None
     """The error text stored with the job, or None if the job was acked or lost."""
     exception: BaseException | None = None

@@ -19,6 +19,8 @@ class Report:
     """Ended by another session or by lease expiry, or rejected each time it was settled."""
     left: int = 0
     """Not settled when the worker stopped. These jobs stay claimed until their leases expire."""
+    cancelled: int = 0
+    """Failed or released after a newer job had taken the dedup key, and therefore not run again."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -87,6 +87,7 @@ begin
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);
   return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+    select r.job_id from release_many(ids, tokens, delays) r
+    where r.outcome in ('released', 'cancelled'));
 end
 $$;

@@ -67,7 +67,7 @@ tree, restore the parent, then its children, and then resume the parent.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
-and `gone` if it is not stored.
+and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
   job_id: The cancelled job.

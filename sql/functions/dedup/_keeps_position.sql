@@ -1,4 +1,4 @@
--- _keeps_position: returns whether a replacement keeps the run time of the job that it replaces. It
+-- _keeps_position: returns whether a replacement keeps the position of the job that it replaces. It
 -- does unless it sets a run time or another priority, or that job has expired.
 --
 -- Locks:  none.

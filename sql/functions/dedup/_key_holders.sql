@@ -17,6 +17,7 @@ begin
     select k.job_id
     from unnest(coalesce(
       nullif(queue_ids, '{}'), array(select q.id from queue q where q.current))) u (id)
-    cross join lateral _key_row(u.id, key) k);
+    cross join lateral _key_row(u.id, key) k
+    where (k.until <= _now()) is not true);
 end
 $$;

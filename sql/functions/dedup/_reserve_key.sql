@@ -43,9 +43,11 @@ begin
         exit when existing.job_id = _no_job();
       end if;
       held := existing.until > _now();
-      if held is null then
-        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
-          else _can_run(existing.job_id) end;
+      if to_replace and held is not true then
+        -- After its window, a live job still becomes the predecessor of the new one.
+        held := exists (select from job j where j.id = existing.job_id);
+      elsif held is null then
+        held := _can_run(existing.job_id);
       end if;
       if held then
         return existing.job_id;

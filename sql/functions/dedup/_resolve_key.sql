@@ -4,6 +4,7 @@
 -- Locks:  as _reserve_key, _delete_for_replace and _transfer_key.
 -- Raises: as _reserve_key.
 -- Notes:  `replaced` is the deleted row of the job to replace, and `holder` the existing job.
+--         With the outcome inserted, `holder` is the live job that has lost the key, or null.
 --         Unless the outcome is existing, the caller inserts a job and calls _assign_key.
 --         Under the policies short and stately, a key becomes free when its job is first claimed.
 --         _reserve_key leaves it to this function to free the key of their jobs that cannot run.
@@ -28,7 +29,10 @@ begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
+    -- Each window admits a job, so the job of an earlier window is neither kept nor replaced.
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))
+      or (replaces or frees_on_claim) and _window_has_ended(target.id, dedup_key))
+    then
       if not replaces then
         outcome := 'existing';
         return;

@@ -1,5 +1,5 @@
 -- _sweep_keys: visits up to n dedup keys whose sweep_at has passed, and returns the count. It
--- deletes each key, unless the key has no window and its job is still live.
+-- deletes each key, unless its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
@@ -36,12 +36,11 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
-    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
-    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
+    -- 2. Delete them, except those whose job is live. The update gives such a row a new ctid, so
+    -- the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
-      and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
 

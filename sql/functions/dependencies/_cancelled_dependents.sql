@@ -23,7 +23,9 @@ begin
       select d.id, true
       from down p
       cross join lateral (
-        select x.job_id from link x where x.on_id = p.id and x.on_id > 0 offset 0
+        select x.job_id from link x
+        where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+        offset 0
       ) l
       cross join lateral (
         select x.id from done_job x

@@ -65,6 +65,7 @@ begin
       and l.on_id > 0
       and l.job_id <> _tombstone()
       and l.outcome is null
+      and not _is_predecessor_link(l.child, l.result)
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;

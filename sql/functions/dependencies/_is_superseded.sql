@@ -1,5 +1,6 @@
 -- _is_superseded: returns whether a job is cancelled, and a new job has taken its external id or
--- that of an ancestor. Such a job cannot return, because the new tree does its work.
+-- that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a
+-- job that _cancel_superseded has cancelled for its successor.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -32,6 +32,7 @@ begin
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
       -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
+      and not _is_predecessor_link(l.child, l.result)
     returning l.job_id
   ), dependents as (
     select n.job_id from recorded n

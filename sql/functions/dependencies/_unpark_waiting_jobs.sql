@@ -37,7 +37,11 @@ begin
     stamp := _register_job_lanes(ids);
     update job j
     set run_at = greatest(j.resume_at, stamp),
-      resume_at = null,
+      -- A successor keeps its position, so that its wait does not change the order of its group.
+      resume_at = case when j.dedup_key is not null and j.group_key is not null then (
+        select j.resume_at from link l
+        where l.job_id = j.id and -l.on_id = -j.waits_for
+          and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
       waits_for = null,

@@ -25,11 +25,12 @@ begin
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
         (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+          and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member
     from job j
     cross join lateral (
-      select l.on_id, l.child, l.outcome,
+      select l.on_id, l.child, l.outcome, l.result,
         l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
       from link l
       where l.job_id = j.id

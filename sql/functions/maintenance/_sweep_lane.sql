@@ -1,7 +1,7 @@
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _dead_letter_jobs,
---         _requeue_swept_jobs and _advance_tail.
+-- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
+--         _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -33,6 +33,7 @@ declare
   locked record;
   failed bigint[];
   errors text[];
+  cancelled bigint[];
 begin
   -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
   -- later statements see all jobs before it.
@@ -71,6 +72,11 @@ begin
     failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
+    cancelled := _cancel_superseded(failed, errors);
+    if cancelled <> '{}' then
+      locked.retryable := _without_ids(locked.retryable, cancelled);
+      locked.exhausted := _without_ids(locked.exhausted, cancelled);
+    end if;
   end if;
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
@@ -88,7 +94,7 @@ begin
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;

@@ -1,8 +1,8 @@
 -- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
 -- is the id that _take_job_keys has chosen, or null for a job without keys.
 --
--- Locks:  as _register_producer, then as _link_new_jobs.
--- Raises: as _link_new_jobs.
+-- Locks:  as _register_producer, then as _link_new_jobs and _await_predecessor.
+-- Raises: as _link_new_jobs and _await_predecessor.
 create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
 returns bigint
 language plpgsql
@@ -43,13 +43,16 @@ begin
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
-  if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
     -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);
     end if;
     if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
       perform _link_request(array[job_id], r);
+    end if;
+    if _replaces(r.dedup_mode) then
+      perform _await_predecessor(job_id, lane);
     end if;
     if _has_initial_state(r.options) then
       perform _set_initial_state(array[job_id], r.options);

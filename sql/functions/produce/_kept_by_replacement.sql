@@ -31,7 +31,8 @@ begin
       clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
       case when same_lane then old_due end);
   elsif _keeps_position(replaced, r, clock) then
-    due := old_due;
+    -- The backoff belongs to the payload that has failed.
+    due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
   else
     due := _run_time(clock, r.delay, r.run_at);
   end if;

@@ -1,8 +1,9 @@
 -- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
 -- job's id, which stays the same.
 --
--- Locks:  as _register_producer, then as _link_request, then as _unpark_group_jobs.
--- Raises: as _link_request.
+-- Locks:  as _register_producer, then as _link_request and _await_predecessor, then as
+--         _unpark_group_jobs.
+-- Raises: as _link_request and _await_predecessor.
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
 language plpgsql
@@ -13,6 +14,8 @@ declare
   lane constant bigint := _lane_id(target.id, r.priority);
   clock constant timestamptz := _producer_clock(lane);
   kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  predecessor_id constant bigint := case when replaced.linked
+    then _predecessor_of(replaced.id, target.id, r.dedup_key) end;
   timing text;
 begin
   if r.priority <> 0 or r.group_key is not null then
@@ -35,13 +38,20 @@ begin
   );
   perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
 
-  -- A job that holds its group's slot while it waits for a retry has a delay beside its position.
-  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock) then
+  -- A job that holds its group's slot while it is snoozed has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock)
+    and not _has_failed(replaced)
+  then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
     perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- _link_request has deleted the job's links, but a successor must go on waiting.
+  if predecessor_id is not null then
+    perform _link_predecessor(replaced.id, predecessor_id, r);
+    perform _await_predecessor(replaced.id, lane);
   end if;
   -- Other jobs of the old group were parked until the deleted row would end.
   if replaced.awaited then

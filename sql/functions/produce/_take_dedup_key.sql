@@ -1,8 +1,8 @@
 -- _take_dedup_key: gives the dedup key of a request to a new job id, or returns or replaces the job
 -- that holds it. The result is that of _take_job_keys.
 --
--- Locks:  as _resolve_key, then as _replace_job.
--- Raises: as _resolve_key and _replace_job.
+-- Locks:  as _resolve_key, then as _replace_job or _link_predecessor.
+-- Raises: as _resolve_key, _replace_job and _link_predecessor.
 create or replace function _take_dedup_key(
   target queue,
   r job_request,
@@ -47,6 +47,13 @@ begin
     -- A window begins at the job's enqueued_at, so _insert_new_job assigns such a key.
     if not has_window then
       perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
+    end if;
+    -- The holder could not be replaced, so the new job is its successor. Under a policy, `ignore`
+    -- can take a key from a live job too. A job cannot wait for a job that waits for its parent.
+    if resolved.holder is not null and _replaces(r.dedup_mode)
+      and (r.parent_id is null or not _waits_for_job(resolved.holder, r.parent_id))
+    then
+      perform _link_predecessor(job_id, resolved.holder, r);
     end if;
   end if;
 end

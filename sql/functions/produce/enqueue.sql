@@ -101,13 +101,21 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. A running job is not replaced, nor is one that has children or
-  whose expired lease has not been swept. In those cases the new job is inserted and takes over the
-  key. The call warns if it deletes signals that the job has not received. A suspended job stays
-  suspended. Without `delay` or `run_at` the job keeps its run time, but a new priority makes it due
-  at once.
+* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+  A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
+  due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job is not replaced if it has a lease or children, or if its `dedup_for` window has ended. The new
+job is inserted as its successor: it takes over the key, and waits until its predecessor has ended
+in any way. A descendant of the predecessor does not wait. If the successor ends first, the key
+returns to the predecessor.
+
+If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
+successor. A predecessor is not cancelled if it has a parent, unfinished children or a job that
+names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.

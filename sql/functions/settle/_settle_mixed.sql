@@ -91,7 +91,7 @@ begin
   if error_details is not null then
     perform _add_error_details(u.id, u.details)
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
-    where u.details is not null and u.outcome in ('retried', 'dead');
+    where u.details is not null and u.outcome in ('retried', 'dead', 'cancelled');
   end if;
 
   -- Report the outcomes. A resent item finds its lease stale if the first call has committed.

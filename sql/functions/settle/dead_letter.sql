@@ -21,7 +21,8 @@ comment on function dead_letter is $comment$
 Fails a job permanently, regardless of its remaining attempts.
 
 The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
-`dead`, or `lost` or `gone` as in `ack`.
+`dead`, or `lost` or `gone` as in `ack`. A job that has a successor (see `enqueue`) is cancelled
+instead, and the function returns `cancelled`.
 
 A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
 `schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,

@@ -1,6 +1,6 @@
 -- dead_letter_many: fails several jobs permanently and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _dead_letter_jobs.
+-- Locks:  the job rows, in id order; as _cancel_superseded and _dead_letter_jobs.
 -- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
 create or replace function dead_letter_many(
   job_ids bigint[],
@@ -24,6 +24,9 @@ declare
   last integer;
   failed bigint[];
   last_errors text[];
+  has_keys boolean;
+  cancelled bigint[];
+  dead bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('dead_letter_many');
@@ -46,10 +49,12 @@ begin
   end if;
 
   -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into failed, last_errors
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
+    bool_or(x.dedup_key is not null)
+  into failed, last_errors, has_keys
   from (
-    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
+    select j.id, j.dedup_key,
+      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -60,12 +65,23 @@ begin
 
   -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
   perform _record_errors(failed, last_errors);
-  perform _dead_letter_jobs(failed, 'failed', last_errors);
+  dead := failed;
+  if has_keys then
+    cancelled := _cancel_superseded(failed, last_errors);
+    dead := coalesce(_without_ids(failed, cancelled), '{}');
+    last_errors := array(
+      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
+  end if;
+  perform _dead_letter_jobs(dead, 'failed', last_errors);
 
   -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
+    case
+      when _is_in_sorted(u.job_id, dead) then 'dead'
+      when u.job_id = any (cancelled) then 'cancelled'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;

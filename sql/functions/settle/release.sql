@@ -20,7 +20,8 @@ $$;
 comment on function release is $comment$
 Puts a job back in its queue without using an attempt.
 
-Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`.
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`. A job
+that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
   job_id: The job, as `claim` returned it.

@@ -1,6 +1,6 @@
 -- release_many: releases several jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes.
+-- Locks:  the job rows, in id order; as _register_job_lanes and _cancel_superseded.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 -- Notes:  Only attempt is decremented. The fencing token must never decrease.
 create or replace function release_many(
@@ -25,6 +25,8 @@ declare
   last integer;
   stamp timestamptz;
   done bigint[];
+  has_keys boolean;
+  cancelled bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('release_many');
@@ -65,15 +67,23 @@ begin
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.dedup_key
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
+  into done, has_keys
+  from updated u;
+  if has_keys then
+    cancelled := _cancel_superseded(done, null);
+  end if;
   perform _notify_job_queues(done);
 
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, done) then 'released'
-      else _lost_or_gone(u.job_id) end
+    case
+      when u.job_id = any (cancelled) then 'cancelled'
+      when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;

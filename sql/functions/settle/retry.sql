@@ -29,7 +29,8 @@ comment on function retry is $comment$
 Schedules another attempt of a failed job.
 
 Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
-with the reason `max attempts exceeded`, and the function returns `dead`.
+with the reason `max attempts exceeded`, and the function returns `dead`. A job that has a successor
+(see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
   job_id: The job, as `claim` returned it.

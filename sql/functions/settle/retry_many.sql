@@ -1,6 +1,6 @@
 -- retry_many: retries several failed jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes and _dead_letter_jobs.
+-- Locks:  the job rows, in id order; as _fail_attempts and _register_job_lanes.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 create or replace function retry_many(
   job_ids bigint[],
@@ -48,15 +48,9 @@ begin
     return;
   end if;
 
-  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
-  -- could deadlock with heartbeat_many.
-  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Dead-letter the jobs that have used their last attempt.
-  if failed.exhausted_ids is not null then
-    perform _dead_letter_jobs(
-      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
-  end if;
+  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
+  -- stage locked its own jobs, it could deadlock with heartbeat_many.
+  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
 
   -- Schedule the jobs that remain, and notify idle consumers.
   retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
@@ -67,7 +61,8 @@ begin
   select u.ordinal, u.job_id,
     case
       when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.exhausted_ids) then 'dead'
+      when u.job_id = any (failed.dead) then 'dead'
+      when u.job_id = any (failed.cancelled) then 'cancelled'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);

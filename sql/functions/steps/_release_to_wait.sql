@@ -7,6 +7,7 @@
 --         In a group with one slot the job keeps that slot, so that the group stays in order. In
 --         other groups it frees its slot, and joins the group again when it is due.
 --         A parent that was woken before its children had ended is evaluated again.
+--         A job with a successor is cancelled. Its handler must stop as for any other wait.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
 language plpgsql
@@ -22,7 +23,7 @@ declare
   delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
   item loose_end;
 begin
-  if release(job_id, token, delay) <> 'released' then
+  if release(job_id, token, delay) not in ('released', 'cancelled') then
     return 'lost';
   end if;
   update job j

@@ -35,7 +35,7 @@ Returns a signal of a running job, or releases the job until the signal arrives.
 * `signalled`: `value` is the signal's value. Each signal ends one wait.
 * `timed out`: the deadline has passed.
 * `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
-  again at the signal or the deadline.
+  again at the signal or the deadline, unless it has a successor (see `enqueue`).
 * `lost` or `gone`, as in `ack`.
 
 After `signalled` or `timed out`, every later call with this name returns the same. A wait that has

@@ -2,7 +2,7 @@
 --
 -- Locks:  as _reserve_key, by key.
 -- Raises: JQ004 if another job holds the key of a live job.
--- Notes:  A key that is in use is skipped if its job has ended or expired.
+-- Notes:  A key that is in use is skipped if its job has ended or expired, or its window has ended.
 --         A live job takes over the window that its original has left. Such a window survives a
 --         purge if the job was redriven, or if a producer had the key locked.
 create or replace function _import_keys()
@@ -41,7 +41,8 @@ begin
       and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
-    continue when holder is not null and (wanted.expired or not wanted.live);
+    continue when holder is not null
+      and (wanted.expired or not wanted.live or wanted.until <= clock);
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';

@@ -237,6 +237,19 @@ def test_jobs_of_the_new_release_finish_after_a_downgrade(
     finish_jobs(roles)
 
 
+def test_a_successor_outlives_its_predecessor_after_a_downgrade(conn: Connection) -> None:
+    migrate(conn)
+    request = "select job_id from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
+    conn.execute("select create_queue('q')")
+    first = value(conn, request)
+    conn.execute("select claim('q', 'w')")
+    successor = value(conn, request)
+    migrate(conn, "0012")
+    assert column(conn, "select job_id from claim('q', 'w')") == []
+    conn.execute("select dead_letter(%s, 1)", [first])
+    assert column(conn, "select job_id from claim('q', 'w')") == [successor]
+
+
 @from_0001
 @pytest.mark.one_version
 def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.races.interleaving import Race, interleave, run_step
+from harness.races.interleaving import Race, interleave, late, run_step
 from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call
 
@@ -20,6 +20,7 @@ PAYLOAD = "payload from jobs where dedup_key = 'k' order by job_id desc"
 READY = [(1, "ready", 0, 0)]
 RUNNING = [(1, "running", 1, 1)]
 SECOND = [(2, "ready", 0, 0)]
+SUCCESSOR = [(2, "waiting", 0, 0)]
 NONE = []
 
 held = ["enqueue('q', '1', dedup_key => 'k')"]
@@ -110,7 +111,7 @@ def test_enqueue_while_the_key_holder_finishes(stage, given, finish, step, commi
     left = [*left, *SECOND]
     if not commits:
         expected = "existing" if step == IGNORE else "replaced" if finish == PURGE else "inserted"
-        left = READY if finish == PURGE else RUNNING if step == IGNORE else [*RUNNING, *SECOND]
+        left = READY if finish == PURGE else RUNNING if step == IGNORE else RUNNING + SUCCESSOR
     stage.race(Race(given, finish, step, expected, left, commits=commits, waits=True))
     assert stage.held() == [("k", left[-1][0])]
 
@@ -120,7 +121,7 @@ def test_enqueue_while_the_key_holder_finishes(stage, given, finish, step, commi
     [
         Race(held, REPLACE, CLAIM, None, RUNNING, then={CLAIM: 1, PAYLOAD: 2}),
         Race(held, REPLACE, CLAIM, None, RUNNING, commits=False, then={CLAIM: 1, PAYLOAD: 1}),
-        Race(held, CLAIM, REPLACE, "inserted", [*RUNNING, *SECOND], waits=True),
+        Race(held, CLAIM, REPLACE, "inserted", [*RUNNING, *SUCCESSOR], waits=True),
         Race(
             held,
             CLAIM,
@@ -191,18 +192,110 @@ def test_replaced_job_keeps_its_token(stage):
 def test_a_running_job_does_not_wait_for_the_producer_of_its_successor(
     stage, step, expected, final_jobs, commits
 ):
-    after = [*final_jobs, *SECOND] if commits else final_jobs
+    """The step cannot see the successor, so the commit cancels a job that has returned."""
+    after = final_jobs
+    if commits and step == HEARTBEAT:
+        after = RUNNING + SUCCESSOR
+    elif commits:
+        after = [*(job for job in final_jobs if job[1] == "dead"), *SECOND]
     stage.race(Race(running, REPLACE, step, expected, after, commits=commits))
     lives = bool(final_jobs) and final_jobs[0][1] != "dead"
     assert stage.held() == ([("k", 2)] if commits else [("k", 1)] if lives else [])
     assert stage.select(IGNORE) == ("existing" if commits or lives else "inserted")
+    if commits:
+        assert stage.select(CLAIM) == (None if step == HEARTBEAT else 2)
+
+
+RETRY = "retry(1, 1, 'down', '1 hour')"
+SECOND_RUNS = [(2, "running", 1, 1)]
+succeeded = [*running, REPLACE]
+
+
+@pytest.mark.parametrize(
+    ("step", "expected"),
+    [
+        (ACK, "acked"),
+        (RETRY, "cancelled"),
+        ("release(1, 1)", "cancelled"),
+        ("dead_letter(1, 1)", "cancelled"),
+        (CANCEL, "cancelled"),
+    ],
+)
+class TestEndOfAPredecessor:
+    def test_during_the_commit_of_its_successor(self, stage, step, expected):
+        stage.select(*running)
+        producer, worker = stage.session(), stage.session()
+        with producer.transaction():
+            run_step(producer, REPLACE)
+            producer.execute("set constraints all immediate")
+            call = Call(worker, "select " + step)
+            wait_for_lock(stage.conn, worker.info.backend_pid)
+        assert call.end() == expected
+        assert stage.select(CLAIM) == 2
+        assert stage.job_states() == SECOND_RUNS
+
+    @pytest.mark.parametrize("commits", [True, False])
+    def test_while_its_successor_is_replaced(self, stage, step, expected, commits):
+        replace = REPLACE.replace("'2'", "'3'")
+        then = {late(CLAIM): 2, PAYLOAD: 3 if commits else 2}
+        stage.race(Race(succeeded, replace, step, expected, SECOND_RUNS, commits, then=then))
+
+    @pytest.mark.parametrize("commits", [True, False])
+    def test_before_a_replacement_of_its_successor(self, stage, step, expected, commits):
+        then = (
+            {CLAIM: 2}
+            if commits
+            else {"count(*) from claim('q', 'w')": 0, step: expected, CLAIM: 2}
+        )
+        stage.race(
+            Race(succeeded, step, REPLACE, "replaced", SECOND_RUNS, commits, waits=True, then=then)
+        )
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_the_commit_of_a_successor_waits_for_a_retry(stage, commits):
+    stage.select(*running)
+    producer, worker = stage.session(), stage.session()
+    producer.execute("begin")
+    run_step(producer, REPLACE)
+    with worker.transaction(force_rollback=not commits):
+        assert run_step(worker, RETRY) == "retried"
+        commit = Call(producer, "commit; select 1")
+        wait_for_lock(stage.conn, producer.info.backend_pid)
+    commit.end()
+    assert stage.job_states() == (SECOND if commits else RUNNING + SUCCESSOR)
+
+
+def test_a_predecessor_is_claimed_again_before_its_successor_commits(stage):
+    stage.select(*running)
+    producer = stage.session()
+    with producer.transaction():
+        run_step(producer, REPLACE)
+        assert stage.select("release(1, 1)") == "released"
+        assert stage.select(CLAIM) == 1
+    assert stage.select(CLAIM) is None
+    assert stage.select("retry(1, 2)") == "cancelled"
+    assert stage.select(CLAIM) == 2
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_a_lease_is_recovered_before_the_successor_commits(stage, commits):
+    then = {late(CLAIM): 2 if commits else 1}
+    after = SECOND_RUNS if commits else [(1, "running", 2, 2)]
+    sweep = late("count from sweep() where task = 'recovered'")
+    stage.race(Race(running, REPLACE, sweep, 1, after, commits, then=then))
+
+
+def test_a_call_after_the_cancellation_of_a_successor_waits_for_the_predecessor(stage):
+    after = [*RUNNING, (3, "waiting", 0, 0)]
+    stage.race(Race(succeeded, "cancel(2)", REPLACE, "inserted", after, waits=True))
 
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_two_successors_of_a_running_job(stage, commits):
     """The second successor replaces a committed first one, so only one job waits per key."""
     expected = "replaced" if commits else "inserted"
-    waiting = (2 if commits else 3, "ready", 0, 0)
+    waiting = (2 if commits else 3, "waiting", 0, 0)
     stage.race(
         Race(running, REPLACE, REPLACE, expected, [*RUNNING, waiting], commits=commits, waits=True)
     )
@@ -279,7 +372,7 @@ def test_batches_in_opposite_orders_blocked_halfway(stage, mode, given, locked_r
     else:
         assert results == [first, "replaced"]
     waiting = 0 if (given, mode) == ("running", "ignore") else 3
-    assert stage.select("count(*) from jobs where state = 'ready'") == waiting
+    assert stage.select("count(*) from jobs where state <> 'running'") == waiting
     assert [row[0] for row in stage.held()] == ["a", "m", "z"]
 
 

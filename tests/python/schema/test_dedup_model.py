@@ -41,6 +41,10 @@ class Job:
     """The time from which dedup_max_wait is counted."""
     running: bool = False
     failed: bool = False
+    started: bool = False
+    predecessor: int | None = None
+    unparked: bool = False
+    """The predecessor has ended, and no claim has evaluated the job since."""
 
 
 @dataclass
@@ -77,13 +81,18 @@ class Model:
                 job.first = first
             else:
                 job.first = self.clock
+                job.run_at = min(job.run_at, self.clock) if job.failed else job.run_at
+            if job.predecessor is not None or job.unparked:
+                job.run_at, job.unparked = max(job.run_at, self.clock), False
             job.payload, job.failed = self.calls, False
             self.until = ends if self.until is None else self.until
             return self.holder, "replaced"
         self.last_id += 1
         due = self.due(call, self.clock, self.clock) if call.mode == "debounce" else self.clock
-        self.jobs[self.last_id] = Job(self.calls, due, self.clock)
+        predecessor = self.holder if call.mode != "ignore" and self.holder in self.jobs else None
+        self.jobs[self.last_id] = Job(self.calls, due, self.clock, predecessor=predecessor)
         self.holder, self.until = self.last_id, ends
+        self.supersede(predecessor)
         return self.last_id, "inserted"
 
     def due(self, call, first, run_at):
@@ -95,9 +104,22 @@ class Model:
         return due if due > self.clock else min(self.clock, run_at)
 
     def end(self, job_id, *, cancelled):
-        del self.jobs[job_id]
+        ended = self.jobs.pop(job_id)
+        for job in self.jobs.values():
+            if job.predecessor == job_id:
+                job.predecessor, job.run_at = None, max(job.run_at, self.clock)
+                job.unparked = True
         if self.holder == job_id and (cancelled or self.until is None or self.until <= self.clock):
-            self.holder = self.until = None
+            self.holder, self.until = ended.predecessor, None
+
+    def supersede(self, job_id):
+        """Cancel a job that has a successor and is back in the queue. Return whether it was."""
+        job = self.jobs.get(job_id)
+        has_successor = any(one.predecessor == job_id for one in self.jobs.values())
+        if job is None or job.running or not (job.started and has_successor):
+            return False
+        self.end(job_id, cancelled=True)
+        return True
 
 
 def ready(model):
@@ -105,7 +127,7 @@ def ready(model):
     waiting = [
         (job.run_at, job_id)
         for job_id, job in model.jobs.items()
-        if not job.running and job.run_at <= model.clock
+        if not job.running and job.predecessor is None and job.run_at <= model.clock
     ]
     return min(waiting)[1] if waiting else None
 
@@ -123,10 +145,12 @@ def apply(conn, model, step, leases):
     elif step == "claim":
         rows = conn.execute("select job_id, token from pgq_sql.claim('q', 'w')").fetchall()
         expected = ready(model)
+        for job in model.jobs.values():
+            job.unparked &= job.run_at > model.clock
         assert [job_id for job_id, _ in rows] == ([] if expected is None else [expected])
         for job_id, token in rows:
             leases[job_id] = token
-            model.jobs[job_id].running = True
+            model.jobs[job_id].running = model.jobs[job_id].started = True
     elif step == "cancel":
         if model.jobs:
             job_id = max(model.jobs)
@@ -138,9 +162,13 @@ def apply(conn, model, step, leases):
             conn.execute("select pgq_sql.ack(%s, %s)", [job_id, leases[job_id]])
             model.end(job_id, cancelled=False)
         else:
-            conn.execute("select pgq_sql.retry(%s, %s, delay => '0')", [job_id, leases[job_id]])
+            query = f"select pgq_sql.{step}(%s, %s, delay => '3 s')".encode()
+            row = conn.execute(query, [job_id, leases[job_id]]).fetchone()
             job = model.jobs[job_id]
-            job.running, job.failed, job.run_at = False, True, model.clock
+            job.running, job.run_at = False, model.clock + 3
+            job.failed |= step == "retry"
+            returned = "retried" if step == "retry" else "released"
+            assert row == ("cancelled" if model.supersede(job_id) else returned,)
 
 
 SECONDS = st.integers(0, 12)
@@ -150,7 +178,9 @@ CALLS = st.one_of(
 )
 # An integer step advances the clock by that many seconds.
 STEPS = st.lists(
-    CALLS | SECONDS | st.sampled_from(["claim", "ack", "retry", "cancel"]), min_size=2, max_size=25
+    CALLS | SECONDS | st.sampled_from(["claim", "ack", "retry", "release", "cancel"]),
+    min_size=2,
+    max_size=25,
 )
 
 

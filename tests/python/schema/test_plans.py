@@ -56,6 +56,7 @@ EXTRA_BOUNDS = {
     "enqueue_tree": {"lane_id": ("(id = ",)},
     "enqueue of a child": {"lane_id": ("(id = ",)},
     "enqueue with depends_on": {"lane_id": ("(id = ",)},
+    "replace of a job that runs": {"lane_id": ("(id = ",)},
     "redrive of a child": {"lane_id": ("(id = ",)},
     "list_jobs": {
         **dict.fromkeys(("job_pkey", "dead_job_pkey", "done_job_pkey"), ("(id ",)),

@@ -127,17 +127,13 @@ select is(resume(:id), 'resumed', 'it can be resumed');
 select is((select state from pg_temp.only_job()), 'scheduled', 'it is scheduled after resume');
 
 select pg_temp.holder('retrying') as id \gset
-select run_at as due from get_job(:id) \gset
 select is(
   (select outcome from enqueue('q', '"new"', dedup_key => 'k', dedup_mode => 'replace')),
   'replaced', 'replace of a job that waits for its retry');
 select results_eq(
-  $$ select job_id, payload, state, run_at, attempt, token, last_error from pg_temp.only_job() $$,
-  format($$ values (%s::bigint, jsonb '"new"', 'scheduled', timestamptz %L, 0, 1::bigint,
-    null::text) $$,
-    :id, :'due'),
-  'replace resets the attempts but not the token');
-select enqueue('q', delay => '0', dedup_key => 'k', dedup_mode => 'replace');
+  $$ select job_id, payload, state, attempt, token, last_error from pg_temp.only_job() $$,
+  format($$ values (%s::bigint, jsonb '"new"', 'ready', 0, 1::bigint, null::text) $$, :id),
+  'replace resets the attempts and the backoff, but not the token');
 select results_eq(
   $$ select attempt, token from claim('q', 'w') $$, $$ values (1, 2::bigint) $$,
   'the next claim has a higher token');
@@ -149,7 +145,7 @@ where outcome = 'inserted' \gset
 select isnt(:successor::bigint, :id::bigint, 'a running job gets a successor');
 select results_eq(
   $$ select payload, state from pg_temp.only_job() order by job_id $$,
-  $$ values (jsonb '"old"', 'running'), ('"new"', 'ready') $$, 'the running job is unchanged');
+  $$ values (jsonb '"old"', 'running'), ('"new"', 'waiting') $$, 'the running job is unchanged');
 select is(
   (select job_id from enqueue('q', dedup_key => 'k')), :successor::bigint,
   'the successor has the key');
@@ -167,11 +163,9 @@ select is(
 
 select pg_temp.holder('running') as id \gset
 select job_id as successor from enqueue('q', dedup_key => 'k', dedup_mode => 'replace') \gset
-select retry(:id, 1, delay => '0');
+select is(retry(:id, 1, delay => '0'), 'cancelled', 'a predecessor that fails is cancelled');
 select is(
-  (select outcome from enqueue('q', dedup_key => 'k')), 'existing',
-  'a retried predecessor does not regain the key');
-select is(cancel(:id), 'cancelled', 'the predecessor is cancelled');
+  (select outcome from enqueue('q', dedup_key => 'k')), 'existing', 'that does not free the key');
 select is(
   (select job_id from enqueue('q', dedup_key => 'k')), :successor::bigint,
   'the successor still holds the key');

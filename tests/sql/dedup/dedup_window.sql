@@ -149,7 +149,7 @@ select is(pg_temp.put('3'), '1 existing', 'ignore finds the debounced job');
 select pg_temp.at('19 s');
 select is((select payload from claim('q', 'w')), '2', 'the job runs after the quiet period');
 select is(pg_temp.put('4', 'debounce', '10 s'), '2 inserted', 'a call while it runs is not lost');
-select is(pg_temp.jobs(), '1 2 running 19.0, 2 4 scheduled 29.0', 'the successor is delayed');
+select is(pg_temp.jobs(), '1 2 running 19.0, 2 4 waiting 29.0', 'the successor is delayed');
 select retry(1, 1, delay => '1 h');
 select is(pg_temp.put('5', 'debounce', '10 s'), '2 replaced', 'the successor holds the key');
 

@@ -285,7 +285,7 @@ select pg_temp.put('a', 'p');
 select is(
   (select outcome from enqueue('q', '"p2"', dedup_key => 'k', dedup_mode => 'replace')), 'inserted',
   'a parent is not replaced');
-select is(pg_temp.states(), 'p:waiting a:ready p2:ready', 'the new job is inserted beside it');
+select is(pg_temp.states(), 'p:waiting a:ready p2:waiting', 'the new job waits for it');
 select is(
   (select outcome from enqueue('q', '"b"', dedup_key => 'k', parent_id => pg_temp.id('p'))), 'existing',
   'a duplicate child returns existing');
@@ -296,11 +296,11 @@ select is(
 select is(
   (select parent_id from jobs where payload = '"c"'), pg_temp.id('p'), 'it keeps its parent');
 select pg_temp.take_tree();
-select is(pg_temp.settle('ack', 'a p2') || pg_temp.take_tree(), 'acked acked',
+select is(pg_temp.settle('ack', 'a') || pg_temp.take_tree(), 'acked',
   'the parent waits for the replacement');
 select is(pg_temp.settle('ack', 'c') || pg_temp.take_tree(), 'ackedp:2',
   'the parent runs after it');
-select pg_temp.settle('ack', 'p');
+select pg_temp.settle('ack', 'p'), pg_temp.take_tree(), pg_temp.settle('ack', 'p2');
 
 -- Purging or dropping a queue does not block relatives in other queues.
 select pg_temp.put('p');

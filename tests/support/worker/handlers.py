@@ -37,7 +37,10 @@ without_children = in_runners("threads", "loop", "drain", "async drain")
 
 def outcomes(report):
     """Return the counts of a worker or a drain that are not zero. A wait counts as released."""
-    counts = {one: getattr(report, one) for one in ("acked", "retried", "dead", "released", "lost")}
+    counts = {
+        one: getattr(report, one)
+        for one in ("acked", "retried", "dead", "released", "cancelled", "lost")
+    }
     if isinstance(report, Report):
         assert (report.claimed, report.left) == (sum(counts.values()), 0), report
     else:

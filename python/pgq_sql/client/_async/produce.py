@@ -90,8 +90,9 @@ class Producing(BaseClient):
                 arguments require it.
             dedup_mode: What happens if an unfinished job holds the key. `ignore` (the default)
                 keeps that job, even if it is running, and discards the new payload. `replace`
-                overwrites it, or adds a second job if it is running and no `dedup_for` holds the
-                key. `debounce` replaces it and runs it `dedup_for` after the last call, and rejects
+                overwrites it. If it is running and no `dedup_for` holds the key, `replace` adds a
+                successor that waits for it, and a failure then cancels the earlier job. `debounce`
+                replaces it in the same way, runs it `dedup_for` after the last call, and rejects
                 `delay` and `run_at`.
             dedup_for: How long from now the key is held, whether the job ends earlier or later. By
                 default, it is held until the job is done, dead or cancelled. `debounce` requires

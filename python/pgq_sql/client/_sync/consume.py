@@ -191,7 +191,8 @@ class Consuming(BaseClient):
         """Record a failed attempt and run the job again after `delay` or its backoff.
 
         Returns `retried`, or `lost` or `gone` as in `ack`. A job that has no attempts left is
-        dead-lettered, and the outcome is `dead`.
+        dead-lettered, and the outcome is `dead`. A job whose dedup key has passed to a successor
+        is cancelled instead, and the outcome is `cancelled`.
 
         Args:
             job_id: The job, as `claim` returned it.
@@ -234,7 +235,7 @@ class Consuming(BaseClient):
         """Fail a job permanently, even if it has attempts left.
 
         The job moves to the view `dead_jobs`, or to its queue's dead-letter queue. Returns `dead`,
-        or `lost` or `gone` as in `ack`.
+        `cancelled` as in `retry`, or `lost` or `gone` as in `ack`.
 
         Args:
             job_id: The job, as `claim` returned it.
@@ -268,7 +269,10 @@ class Consuming(BaseClient):
         delay: timedelta | None = None,
         conn: Joinable | None = None,
     ) -> Released:
-        """Return a job to its queue, to run now or after `delay`. The attempt is not counted."""
+        """Return a job to its queue, to run now or after `delay`. The attempt is not counted.
+
+        Returns `released`, `cancelled` as in `retry`, or `lost` or `gone` as in `ack`.
+        """
         outcome: Released = self._value(conn, "release", job_id=job_id, token=token, delay=delay)
         return outcome
 

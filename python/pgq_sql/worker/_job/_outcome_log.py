@@ -46,6 +46,13 @@ def log_outcome(settlement: Settlement, outcome: str, response: str | None = Non
         _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
     elif outcome == "retried":
         _log_failure(logging.WARNING, "will be retried: %s", settlement, reason)
+    elif outcome == "cancelled":
+        # An earlier record may have announced a retry or a death, and then has the exception.
+        message = "cancelled instead, because a newer job has taken its dedup key"
+        if reason:
+            _log_failure(logging.WARNING, message + ": %s", settlement, reason)
+        else:
+            log_job(logging.INFO, job, message)
     elif outcome == "released" and reason and job._claim.is_released:
         _log_failure(
             logging.WARNING,

@@ -154,7 +154,7 @@ def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
 
 
 def conclude(settlement: Settlement, response: str) -> str | None:
-    """End the claim, and return its outcome: acked, retried, dead, released or lost.
+    """End the claim, and return its outcome: acked, retried, dead, released, cancelled or lost.
 
     Return None if a rejected renewal has already ended it.
     """
