@@ -43,7 +43,8 @@ begin
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
-  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0
+  then
     -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);

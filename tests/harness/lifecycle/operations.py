@@ -342,7 +342,7 @@ def replace(cell):
         return
     if cell.feature.due(cell.now) > cell.now:
         cell.expected.run_at = cell.feature.due(cell.now)
-    if cell.feature.waits:
+    if cell.feature.waits or cell.expected.failed_at:
         # The job is due at once. The holder of a group's slot keeps its position.
         cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else cell.now
     if options["dedup_mode"] == "replace":

@@ -247,6 +247,7 @@ class TestWorkers:
             "pgq_worker_jobs_total{outcome=retried}": 1,
             "pgq_worker_jobs_total{outcome=dead}": 1,
             "pgq_worker_jobs_total{outcome=released}": 1,
+            "pgq_worker_jobs_total{outcome=cancelled}": 0,
             "pgq_worker_jobs_total{outcome=lost}": 0,
             "pgq_worker_lost_leases_total": 0,
         }

@@ -91,7 +91,7 @@ def test_second_producer_waits_for_the_one_that_reopens_a_window(stage, step, co
             late(CLAIM),
             DEBOUNCE,
             "inserted",
-            [*RUNNING, *SECOND],
+            [*RUNNING, (2, "waiting", 0, 0)],
             waits=True,
         ),
         # Sweeps skip locked keys and keep the ones in use.
