@@ -292,7 +292,7 @@ def test_second_signal_stops_immediately(database, client, folder):
         finally:
             process.kill()
     assert process.returncode == 0
-    assert out.strip().endswith("left 1")
+    assert out.strip().endswith("left 1, cancelled 0")
 
 
 def test_concurrency(database, client, folder):
