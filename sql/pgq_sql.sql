@@ -248,8 +248,8 @@ set local pgq_install.added_functions = '{
 "_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
-"_awaits_commit(queue)", "_backlog(bigint,integer,timestamp with time zone)",
-"_backlog_hint(bigint,text)",
+"_await_predecessor(bigint,bigint)", "_awaits_commit(queue)",
+"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
@@ -260,11 +260,11 @@ set local pgq_install.added_functions = '{
 "_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
 "_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
 "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
-"_cancel_dependent(job,bigint)", "_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)",
-"_cancelled_by(jsonb)", "_cancelled_dependents(bigint[],integer)",
-"_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
-"_carry_crash_count(bigint,bigint)", "_ceil_to_ms(double precision)",
-"_change_dead_batch(text,jsonb,bigint[],boolean)",
+"_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
+"_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
+"_cancelled_dependents(bigint[],integer)", "_candidate_groups(bigint,timestamp with time zone)",
+"_capabilities()", "_capability_privileges()", "_carry_crash_count(bigint,bigint)",
+"_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
 "_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
@@ -315,8 +315,8 @@ set local pgq_install.added_functions = '{
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
-"_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
-"_cron_next_in_zone(bigint[],text,timestamp with time zone)",
+"_crash_findings()", "_crash_limit(bigint)", "_crashes_until_isolated()",
+"_cron_days(bigint[],date)", "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
 "_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
 "_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
@@ -353,11 +353,13 @@ set local pgq_install.added_functions = '{
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
 "_exported_jobs(bigint[],timestamp with time zone)", "_exported_schedules(bigint[])",
-"_external_id_holder(bigint,text)", "_failed_dependency(bigint,text)",
-"_failed_runs(bigint,integer,text)", "_failover_is_checked()", "_failure_hook(bigint,integer)",
-"_failure_of(bigint,bigint)", "_failure_threshold()", "_filter_direction(jsonb)",
-"_filter_ids(jsonb)", "_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)",
-"_find_schedule(text)", "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
+"_external_id_holder(bigint,text)",
+"_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
+"_failed_dependency(bigint,text)", "_failed_runs(bigint,integer,text)", "_failover_is_checked()",
+"_failure_hook(bigint,integer)", "_failure_of(bigint,bigint)", "_failure_threshold()",
+"_fatal_crash_error(bigint)", "_filter_direction(jsonb)", "_filter_ids(jsonb)",
+"_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
+"_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
 "_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
 "_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
@@ -382,16 +384,17 @@ set local pgq_install.added_functions = '{
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_months(interval)",
-"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
-"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_handle_failover()", "_has_failed(job)", "_has_given_retry_limit(bigint)",
+"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)",
+"_has_months(interval)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
+"_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
+"_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
-"_history_findings()", "_history_indexes()",
+"_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
 "_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
 "_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
@@ -416,12 +419,12 @@ set local pgq_install.added_functions = '{
 "_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
-"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
-"_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
-"_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
-"_is_superseded(bigint)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
-"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
-"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
+"_is_queue_pattern(text)", "_is_read_committed()",
+"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
+"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
+"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
 "_is_valid_key(text)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
@@ -449,9 +452,9 @@ set local pgq_install.added_functions = '{
 "_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
 "_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
 "_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
-"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
-"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
-"_live_state(job,timestamp with time zone)",
+"_link_predecessor(bigint,bigint,job_request)", "_link_request(bigint[],job_request,job)",
+"_linked_children(bigint,bigint,integer,integer)", "_linked_parent(bigint)", "_listing_hint(jsonb)",
+"_live_dead_or_gone(bigint)", "_live_state(job,timestamp with time zone)",
 "_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
@@ -500,12 +503,15 @@ set local pgq_install.added_functions = '{
 "_park_blocked_groups(queue,integer,bigint,boolean)", "_park_dependents(bigint[])",
 "_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
-"_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
-"_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)",
-"_pending_link_flags()", "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_parked_groups(queue,integer,timestamp with time zone)", "_parse_cron(text)",
+"_parse_cron_field(text,integer)", "_pass_to_predecessor(loose_end,bigint,boolean)",
+"_pause_end(bigint)", "_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)",
+"_pending_cancellations(bigint)", "_pending_link_flags()",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
-"_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
+"_postpone_suspects(bigint,integer,integer)", "_predecessor_mark()",
+"_predecessor_of(bigint,bigint,text)", "_prepare_claim(text,text,integer,interval,bigint)",
 "_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
 "_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
@@ -519,7 +525,7 @@ set local pgq_install.added_functions = '{
 "_rank_lock_key(timestamp with time zone,integer)", "_read_dead_letter(bigint)",
 "_reader_findings()", "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)", "_ready_jobs_go_first(bigint)",
-"_recent_history(bigint[],timestamp with time zone,integer)",
+"_recent_death_findings()", "_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
@@ -596,6 +602,7 @@ set local pgq_install.added_functions = '{
 "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_set_write_limit(bigint)",
 "_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
+"_settle_crashes(bigint[],bigint[],text[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
@@ -640,7 +647,7 @@ set local pgq_install.added_functions = '{
 "_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
 "_turn_parked_dependency()", "_turn_parked_group()", "_turn_queued()", "_turn_unparked()",
 "_unambiguous_pattern(text,integer)", "_unblock_dead_jobs(bigint,integer)",
-"_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
+"_undo_crash(crash_count)", "_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
@@ -649,14 +656,15 @@ set local pgq_install.added_functions = '{
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
-"_waits_without_deadline(bigint,timestamp with time zone)", "_wake_groups(queue,text)",
-"_wake_job(bigint)", "_wake_postponed_jobs(bigint,text,timestamp with time zone)",
-"_wal_timeline()", "_warn_of_capped_delay(queue,interval,interval)",
-"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
-"_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
-"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
-"_with_letter_queues(bigint[])", "_with_postponed_side_rows(bigint[])",
-"_within_lock_share(text,integer,integer)", "_without_causes(text)", "_without_key(jsonb,text)",
+"_waits_for_job(bigint,bigint)", "_waits_without_deadline(bigint,timestamp with time zone)",
+"_wake_groups(queue,text)", "_wake_job(bigint)",
+"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
+"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
+"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
+"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
+"_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
+"_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
 "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
 "_write_limit_for(integer,bigint)", "_writes_left()", "_writes_until(bigint)",
 "_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
@@ -699,7 +707,7 @@ set local pgq_install.added_functions = '{
 "queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
 "redrive_queue(text,integer,boolean)", "release(bigint,bigint,interval)",
 "release_dedup_key(text,text)", "release_many(bigint[],bigint[],interval[])",
-"reopen_step(bigint,text)", "repair()",
+"reopen_step(bigint,text)", "repair()", "report_outage(bigint[],bigint[])",
 "report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
 "reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
 "rerun_for_children(bigint,bigint,bigint,bigint[])",
@@ -1346,10 +1354,10 @@ comment on column suspect.max_held is
 comment on column suspect.since is 'When the expired lease was recovered.';
 comment on column suspect.holder is 'Label of the worker that last claimed the attempt, or null.';
 
--- crash_count: how many leases of a job have expired in a row, for max_crashes and crashing_jobs.
+-- crash_count: how many times in a row a job has crashed, for max_crashes and crashing_jobs.
 --
--- A row applies until the job's next lease ends, so settling a job need not touch this table. Rows
--- are never updated, so a claim does not wait for a sweep that deletes an outdated one.
+-- A row applies until the job's next lease ends, so settling a job need not touch this table. Only
+-- a row that applies is updated, so no call waits for a sweep that deletes an outdated one.
 create table crash_count (
   job_id bigint not null,
   token bigint not null,
@@ -1369,10 +1377,11 @@ comment on column crash_count.crashed_at is 'When the expired lease was recovere
 comment on column crash_count.attempt is 'The attempt whose lease expired.';
 comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
 
--- stopping_lease: the leases whose consumer has called announce_stop. Their expiry is no crash.
+-- stopping_lease: the leases that announce_stop or report_outage has exempted.
 --
+-- Their expiry is no crash.
 -- A row applies until the job gets another token, so settling a job need not touch this table. Rows
--- are never updated, and the table is empty except after a consumer has stopped.
+-- are never updated, and the table is empty except after a stop or an outage.
 create table stopping_lease (
   job_id bigint not null,
   token bigint not null,
@@ -1383,7 +1392,7 @@ comment on table stopping_lease is 'Leases whose consumer has announced that it 
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 comment on column stopping_lease.token is 'The token of the lease.';
 
--- stopped_attempt: the entries of job_error whose leases expired after announce_stop.
+-- stopped_attempt: the entries of job_error whose leases expired in a stop or an outage.
 --
 -- _slowly_failing_jobs disregards them. Ending a job does not delete its rows:
 -- _sweep_stopped_attempts does that later.
@@ -1670,6 +1679,10 @@ comment on column retry_state.state is 'JSON value that the consumer has left fo
 -- dependency that is met (_is_letter_link); the ack of a real dependency is never recorded. The
 -- job's rows are deleted with that row, and a replay gives the job its old id again.
 --
+-- A job that `replace` or `debounce` adds beside a live job is its successor, and has that
+-- predecessor as a dependency (_is_predecessor_link). The link never gets an outcome, so the
+-- successor runs however its predecessor ends, and on_dead does not apply.
+--
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
 -- it, and _repair_job_links deletes it.
@@ -1686,6 +1699,9 @@ declare
 begin
   perform set_config(_setting_name('links'), '', true);
   perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
   return null;
 end
 $$;
@@ -1749,7 +1765,8 @@ comment on column link.error is 'Last error of a dead job, at most 8192 characte
 -- With a window, the row outlives its job and the key's next window reuses it. Sweeps delete unused
 -- keys within two minutes. sweep_at is rounded to a whole minute so that most updates of a busy key
 -- are HOT. Under a held snapshot, an index on `until` would instead accumulate dead entries that
--- every producer of the key must scan.
+-- every producer of the key must scan. If the job outlives the window, so does the row: the key is
+-- free, but `replace` must find its predecessor.
 --
 -- A row with a window can also be a receipt of deliver_outbox, which has no job.
 --
@@ -3460,6 +3477,18 @@ end;
 
 comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
 
+-- _without_ids: returns the ids that are not in `removed`, in ascending order, or null if none is.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _without_ids(ids bigint[], removed bigint[])
+returns bigint[]
+language sql
+immutable
+return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
+
+comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
+
 -- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
 --
 -- Locks:  none.
@@ -3472,7 +3501,7 @@ return case when jsonb_typeof(value) = 'object' then value - keys else value end
 
 comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
 
--- unlimited: returns the value that stands for no limit on a group.
+-- unlimited: returns the value that stands for no limit.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -3485,9 +3514,10 @@ security definer
 return 1000000000;
 
 comment on function unlimited is $comment$
-Returns 1000000000, which stands for no limit on a group.
+Returns 1000000000, which stands for no limit.
 
-Pass it as `group_limit`, `group_rate_limit`, or the `rate_limit` of `set_group_limits`.
+Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
+`set_group_limits`.
 
 Example:
   select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
@@ -3825,6 +3855,7 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('report_outage', 'function', '{worker}', '0013', 'worker'),
       ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
       ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
@@ -5327,7 +5358,10 @@ begin
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_await_predecessor(bigint,bigint)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_cancel_if_queued(bigint)',
+    '_cancel_superseded(bigint[],text[])',
     '_check_period(text,interval)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
@@ -5338,6 +5372,7 @@ begin
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
+    '_crash_limit(bigint)',
     '_death_findings()',
     '_drop_queue(queue,boolean)',
     '_early_objects()',
@@ -5348,9 +5383,13 @@ begin
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
     '_exported_schedules(bigint[])',
+    '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_failed(job)',
     '_has_months(interval)',
+    '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
     '_import_pause_note()',
@@ -5362,11 +5401,13 @@ begin
     '_is_moving()',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
+    '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
+    '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
@@ -5383,12 +5424,17 @@ begin
     '_open_write_budget()',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
+    '_parked_groups(queue,integer,timestamp with time zone)',
+    '_pass_to_predecessor(loose_end,bigint,boolean)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_predecessor_mark()',
+    '_predecessor_of(bigint,bigint,text)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
+    '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_discarded_jobs(bigint[])',
     '_recovery_cursor_id(bigint)',
@@ -5407,6 +5453,7 @@ begin
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
+    '_settle_crashes(bigint[],bigint[],text[],interval[])',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
@@ -5414,12 +5461,17 @@ begin
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
     '_try_advice_lock(bigint)',
+    '_undo_crash(crash_count)',
+    '_waits_for_job(bigint,bigint)',
+    '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
+    '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    'report_outage(bigint[],bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
@@ -6148,6 +6200,33 @@ return case when j.lease_until is null then (j.token, j.attempt) = (token, attem
 
 comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
 
+-- _crash_limit: returns the max_crashes that applies to a job, or null if there is no limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _crash_limit(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select (
+      select o.value::integer from queue_option o
+      where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+    from job j
+    -- Its producer has committed, so an outbox job is retried until it is delivered.
+    where j.id = job_id and not _is_outbox_job(j.max_attempts, j.headers));
+end
+$$;
+
+comment on function _crash_limit is 'Private: returns the max_crashes that applies to a job, or null if there is no limit.';
+
 -- _crashes_until_isolated: returns the number of crashes in a row after which a job runs apart from
 -- all other suspects.
 --
@@ -6254,6 +6333,39 @@ $$;
 
 comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
 
+-- _fatal_crash_error: returns the error of a job that reaches max_crashes if its current attempt
+-- is a crash, and otherwise null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _fatal_crash_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The row of crash_count does not yet count this attempt.
+  crashes constant integer := (
+    select c.crashes + 1
+    from crash_count c
+    where c.job_id = _fatal_crash_error.job_id and exists (
+      select from job j where j.id = c.job_id and _crash_count_applies(j, c.token, c.attempt)
+      offset 0));
+begin
+  if crashes is not null and crashes >= _crash_limit(job_id) then
+    return format('max_crashes reached: the job crashed %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+comment on function _fatal_crash_error is 'Private: returns the error of a job that reaches max_crashes if its current attempt is a crash, and otherwise null.';
+
 -- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
 --
 -- Locks:  none.
@@ -6306,6 +6418,19 @@ $$;
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
 
+-- _has_started: returns whether a job has been claimed since it joined its queue and group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The low 20 bits of a token count those claims; see _set_started.
+create or replace function _has_started(token bigint)
+returns boolean
+language sql
+immutable
+return token & 1048575 <> 0;
+
+comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
+
 -- _has_initial_state: returns whether job options have a key that _set_initial_state stores.
 --
 -- Locks:  none.
@@ -6345,19 +6470,6 @@ immutable
 return j.redrives is not null;
 
 comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
-
--- _has_started: returns whether a job has been claimed since it joined its queue and group.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The low 20 bits of a token count those claims; see _set_started.
-create or replace function _has_started(token bigint)
-returns boolean
-language sql
-immutable
-return token & 1048575 <> 0;
-
-comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
 
 -- _is_dead_letter: returns whether a payload is that of a dead letter.
 --
@@ -6449,7 +6561,20 @@ return 3;
 
 comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
 
--- _is_stop_announced: returns whether announce_stop was called for the lease with this token.
+-- _predecessor_mark: returns the link.result of the link from a successor to its predecessor.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The link of any other dependency has no result; see table link.
+create or replace function _predecessor_mark()
+returns jsonb
+language sql
+immutable
+return '"predecessor"'::jsonb;
+
+comment on function _predecessor_mark is 'Private: returns the link.result of the link from a successor to its predecessor.';
+
+-- _is_stop_announced: returns whether announce_stop or report_outage has exempted this lease.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -6469,7 +6594,7 @@ begin
 end
 $$;
 
-comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
+comment on function _is_stop_announced is 'Private: returns whether announce_stop or report_outage has exempted this lease.';
 
 -- _job_of_dead: converts a row of dead_job to a row of job.
 --
@@ -6667,31 +6792,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  crashes integer;
-  max_crashes numeric;
-  lease_token bigint;
+  error constant text := _fatal_crash_error(job_id);
 begin
-  -- The row of crash_count does not yet count this lease.
-  select c.crashes + 1, (
-    select o.value::numeric from queue_option o
-    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
-  into crashes, max_crashes, lease_token
-  from crash_count c
-  cross join lateral (
-    select x.lane_id, x.token from job x
-    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
-    offset 0
-  ) j
-  where c.job_id = _max_crashes_error.job_id;
-
-  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
-  -- had begun to stop.
-  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
-    and not _is_stop_announced(job_id, lease_token)
-  then
-    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  if error is null then
+    return null;
   end if;
-  return null;
+  -- A lease is no crash if it ended at max_run_time, which has another error, or if its consumer
+  -- has exempted it.
+  return (
+    select error from job j
+    where j.id = job_id and _expiry_errors(array[job_id]) = array[_expiry_error()]
+      and not _is_stop_announced(j.id, j.token));
 end
 $$;
 
@@ -6834,11 +6945,12 @@ begin
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
         (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+          and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member
     from job j
     cross join lateral (
-      select l.on_id, l.child, l.outcome,
+      select l.on_id, l.child, l.outcome, l.result,
         l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
       from link l
       where l.job_id = j.id
@@ -6857,7 +6969,7 @@ $$;
 
 comment on function _pending_cancellations is 'Private: if on_dead will cancel a live job as soon as claims reach it, returns its id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.';
 
--- _record_crashes: counts the expired leases of these jobs.
+-- _record_crashes: counts the current attempts of these jobs as crashes.
 --
 -- Locks:  as _sweep_crash_counts. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.
@@ -6885,7 +6997,7 @@ begin
 end
 $$;
 
-comment on function _record_crashes is 'Private: counts the expired leases of these jobs.';
+comment on function _record_crashes is 'Private: counts the current attempts of these jobs as crashes.';
 
 -- _record_suspects: records which of these jobs with expired leases must run apart.
 --
@@ -7376,21 +7488,19 @@ return last_error is not distinct from _expiry_error();
 
 comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
 
--- _side_rows_flag: returns the column `redrives` of a new job with these options, so that
--- _has_side_rows is true if the job needs it.
+-- _has_failed: returns whether a job without a lease has failed since it got its payload.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Null and 0 both mean that a job was never redriven.
---         If this function or _has_side_options were immutable, a custom plan of the insert would
---         run it as a statement instead of inlining it.
-create or replace function _side_rows_flag(options jsonb)
-returns integer
+-- Notes:  The retry of a step refunds its attempt, and so leaves only an error. A job can also be
+--         enqueued with attempts or an error, but it has then not started.
+create or replace function _has_failed(j job)
+returns boolean
 language sql
-stable
-return case when _has_side_options(options) then 0 end;
+immutable
+return _has_started(j.token) and (j.attempt > 0 or j.last_error is not null);
 
-comment on function _side_rows_flag is 'Private: returns the column `redrives` of a new job with these options, so that _has_side_rows is true if the job needs it.';
+comment on function _has_failed is 'Private: returns whether a job without a lease has failed since it got its payload.';
 
 -- _set_started: returns the lowest token, from the given one, whose _has_started is `started`.
 --
@@ -7410,6 +7520,22 @@ return case
 end;
 
 comment on function _set_started is 'Private: returns the lowest token, from the given one, whose _has_started is `started`.';
+
+-- _side_rows_flag: returns the column `redrives` of a new job with these options, so that
+-- _has_side_rows is true if the job needs it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null and 0 both mean that a job was never redriven.
+--         If this function or _has_side_options were immutable, a custom plan of the insert would
+--         run it as a statement instead of inlining it.
+create or replace function _side_rows_flag(options jsonb)
+returns integer
+language sql
+stable
+return case when _has_side_options(options) then 0 end;
+
+comment on function _side_rows_flag is 'Private: returns the column `redrives` of a new job with these options, so that _has_side_rows is true if the job needs it.';
 
 -- _is_outbox_job: returns whether a job has the max_attempts and the header that enqueue_outbox
 -- sets.
@@ -7435,6 +7561,18 @@ immutable
 return turn >= _turn_parked_group();
 
 comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
+
+-- _is_predecessor_link: returns whether a row of link leads from a successor to its predecessor.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_predecessor_link(child boolean, result jsonb)
+returns boolean
+language sql
+immutable
+return not child and result is not distinct from _predecessor_mark();
+
+comment on function _is_predecessor_link is 'Private: returns whether a row of link leads from a successor to its predecessor.';
 
 -- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
 -- prerequisite. The caller sets its run_at to infinity.
@@ -14090,7 +14228,7 @@ end;
 
 comment on function _keep_key_until is 'Private: returns sweep_at for a key without a window that job_id takes. It is null unless the row is to outlive the job; see table dedup.';
 
--- _keeps_position: returns whether a replacement keeps the run time of the job that it replaces. It
+-- _keeps_position: returns whether a replacement keeps the position of the job that it replaces. It
 -- does unless it sets a run time or another priority, or that job has expired.
 --
 -- Locks:  none.
@@ -14104,7 +14242,7 @@ return r.dedup_mode = 'replace'
   and r.priority = _priority_of(replaced.lane_id)
   and (replaced.expires_at <= clock) is not true;
 
-comment on function _keeps_position is 'Private: returns whether a replacement keeps the run time of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
+comment on function _keeps_position is 'Private: returns whether a replacement keeps the position of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
 
 -- _key_holders: returns the jobs that hold a dedup key in these queues, or in all if none is given.
 --
@@ -14125,7 +14263,8 @@ begin
     select k.job_id
     from unnest(coalesce(
       nullif(queue_ids, '{}'), array(select q.id from queue q where q.current))) u (id)
-    cross join lateral _key_row(u.id, key) k);
+    cross join lateral _key_row(u.id, key) k
+    where (k.until <= _now()) is not true);
 end
 $$;
 
@@ -14190,6 +14329,80 @@ end
 $$;
 
 comment on function _last_replacement is 'Private: describes the transaction''s last row of replacement for a key, if any.';
+
+-- _pass_to_predecessor: passes the dedup key, or the successor, of a job that has ended before its
+-- predecessor to that predecessor, so that later requests still wait for it.
+--
+-- Locks:  the key's row (SKIP LOCKED, as in _release_keys).
+-- Raises: nothing.
+-- Notes:  An open window stays with its job, unless that job was cancelled (undone).
+create or replace function _pass_to_predecessor(
+  item loose_end,
+  predecessor_id bigint,
+  undone boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- The claim that evaluates the successor parks it again.
+  insert into link (job_id, on_id, child, result)
+  select l.job_id, predecessor_id, false, l.result
+  from link l
+  where l.on_id = item.job_id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+  on conflict do nothing;
+
+  update dedup d
+  set job_id = predecessor_id, until = null
+  where d.ctid = (
+    select k.ctid
+    from dedup k
+    where k.ctid = (select r.row_id from _key_row(item.queue_id, item.dedup_key) r)
+      and k.job_id = item.job_id
+      and (undone or k.until is null or k.until <= clock)
+    for update skip locked);
+end
+$$;
+
+comment on function _pass_to_predecessor is 'Private: passes the dedup key, or the successor, of a job that has ended before its predecessor to that predecessor, so that later requests still wait for it.';
+
+-- _predecessor_of: returns the live job with the same dedup key for which a job waits, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The link is an ordinary one if the producer has named that job in depends_on.
+create or replace function _predecessor_of(job_id bigint, queue_id bigint, key text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select max(j.id)
+    from link l
+    cross join lateral (
+      select x.id, x.lane_id, x.dedup_key from job x where x.id = l.on_id offset 0) j
+    where l.job_id = _predecessor_of.job_id
+      and not l.child
+      and _queue_of(j.lane_id) = queue_id
+      and j.dedup_key = key collate "C");
+end
+$$;
+
+comment on function _predecessor_of is 'Private: returns the live job with the same dedup key for which a job waits, or null.';
 
 -- _record_replacement: records that a trigger has just replaced a job; see table replacement.
 --
@@ -14364,9 +14577,11 @@ begin
         exit when existing.job_id = _no_job();
       end if;
       held := existing.until > _now();
-      if held is null then
-        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
-          else _can_run(existing.job_id) end;
+      if to_replace and held is not true then
+        -- After its window, a live job still becomes the predecessor of the new one.
+        held := exists (select from job j where j.id = existing.job_id);
+      elsif held is null then
+        held := _can_run(existing.job_id);
       end if;
       if held then
         return existing.job_id;
@@ -14482,6 +14697,7 @@ comment on function _reset_steps is 'Private: deletes the steps, waits and signa
 -- Locks:  as _reserve_key, _delete_for_replace and _transfer_key.
 -- Raises: as _reserve_key.
 -- Notes:  `replaced` is the deleted row of the job to replace, and `holder` the existing job.
+--         With the outcome inserted, `holder` is the live job that has lost the key, or null.
 --         Unless the outcome is existing, the caller inserts a job and calls _assign_key.
 --         Under the policies short and stately, a key becomes free when its job is first claimed.
 --         _reserve_key leaves it to this function to free the key of their jobs that cannot run.
@@ -14506,7 +14722,10 @@ begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
+    -- Each window admits a job, so the job of an earlier window is neither kept nor replaced.
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))
+      or (replaces or frees_on_claim) and _window_has_ended(target.id, dedup_key))
+    then
       if not replaces then
         outcome := 'existing';
         return;
@@ -14574,7 +14793,7 @@ $$;
 comment on function _sweep_external_ids is 'Private: checks up to n external ids, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _sweep_keys: visits up to n dedup keys whose sweep_at has passed, and returns the count. It
--- deletes each key, unless the key has no window and its job is still live.
+-- deletes each key, unless its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
@@ -14611,12 +14830,11 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
-    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
-    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
+    -- 2. Delete them, except those whose job is live. The update gives such a row a new ctid, so
+    -- the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
-      and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
 
@@ -14645,7 +14863,7 @@ begin
 end
 $$;
 
-comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless the key has no window and its job is still live.';
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless its job is still live.';
 
 -- _take_free_key: assigns a free dedup key, without a window, to a new job id and returns the id.
 -- Returns null if the key may be held; the caller then uses _resolve_key.
@@ -14776,6 +14994,27 @@ end
 $$;
 
 comment on function _was_claimed is 'Private: returns whether a job is running or has started.';
+
+-- _window_has_ended: returns whether a dedup key has had a window that is no longer open.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _window_has_ended(queue_id bigint, key text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _key_row(queue_id, key) k where k.until <= _now());
+end
+$$;
+
+comment on function _window_has_ended is 'Private: returns whether a dedup key has had a window that is no longer open.';
 
 -- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
 -- of a job that on_dead has cancelled. Returns null for any other job.
@@ -15154,7 +15393,9 @@ begin
       select d.id, true
       from down p
       cross join lateral (
-        select x.job_id from link x where x.on_id = p.id and x.on_id > 0 offset 0
+        select x.job_id from link x
+        where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+        offset 0
       ) l
       cross join lateral (
         select x.id from done_job x
@@ -15346,6 +15587,7 @@ begin
       and l.on_id > 0
       and l.job_id <> _tombstone()
       and l.outcome is null
+      and not _is_predecessor_link(l.child, l.result)
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
@@ -15453,7 +15695,8 @@ $$;
 comment on function _has_unmet_deps is 'Private: returns whether an unfinished or failed job prevents this job from running.';
 
 -- _is_superseded: returns whether a job is cancelled, and a new job has taken its external id or
--- that of an ancestor. Such a job cannot return, because the new tree does its work.
+-- that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a
+-- job that _cancel_superseded has cancelled for its successor.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -15485,7 +15728,7 @@ begin
 end
 $$;
 
-comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work.';
+comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
 
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
 --
@@ -15756,6 +15999,7 @@ begin
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
       -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
+      and not _is_predecessor_link(l.child, l.result)
     returning l.job_id
   ), dependents as (
     select n.job_id from recorded n
@@ -16320,7 +16564,11 @@ begin
     stamp := _register_job_lanes(ids);
     update job j
     set run_at = greatest(j.resume_at, stamp),
-      resume_at = null,
+      -- A successor keeps its position, so that its wait does not change the order of its group.
+      resume_at = case when j.dedup_key is not null and j.group_key is not null then (
+        select j.resume_at from link l
+        where l.job_id = j.id and -l.on_id = -j.waits_for
+          and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
       waits_for = null,
@@ -16353,6 +16601,35 @@ end
 $$;
 
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
+
+-- _waits_for_job: returns whether a job is other_id, or cannot end before that job has ended.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _waits_for_job(job_id bigint, other_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive awaited (id) as (
+      select _waits_for_job.job_id
+      union
+      select l.on_id
+      from awaited a, lateral (
+        select x.on_id from link x where x.job_id = a.id and x.outcome is null offset 0) l
+    )
+    select from awaited a where a.id = other_id);
+end
+$$;
+
+comment on function _waits_for_job is 'Private: returns whether a job is other_id, or cannot end before that job has ended.';
 
 -- _warn_of_failed_dependency: warns a producer that the existing job which it gets will not run.
 --
@@ -17540,9 +17817,110 @@ $$;
 
 comment on function _cancel_dependent is 'Private: cancels a locked job because a child or dependency has failed.';
 
+-- _cancel_if_queued: cancels a job that has just gained a successor, if it is back in its queue.
+--
+-- Locks:  the job's row (SKIP LOCKED); as _cancel_superseded.
+-- Raises: nothing.
+-- Notes:  An attempt that ends while the producer's transaction is open cannot see the successor.
+--         A job that is skipped runs once more, and its successor waits.
+create or replace function _cancel_if_queued(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform from job j where j.id = job_id and j.lease_until is null for update skip locked;
+  if found then
+    perform _cancel_superseded(array[job_id], null);
+  end if;
+end
+$$;
+
+comment on function _cancel_if_queued is 'Private: cancels a job that has just gained a successor, if it is back in its queue.';
+
+-- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
+-- ascending order. The last attempt of each job has ended without an ack.
+--
+-- Locks:  as _finish_jobs. The caller has locked the jobs.
+-- Raises: nothing.
+-- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
+--         The result is as if the request had come a moment later and had replaced the job.
+--         A job stays if its cancellation would fail a parent or a dependent, or would leave the
+--         work of its children unused. Its successor then waits until it ends.
+create or replace function _cancel_superseded(ids bigint[], errors text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cancelled bigint[];
+  successors bigint[];
+  ended job[];
+begin
+  select array_agg(j.id order by j.id), array_agg(successor.id order by j.id)
+  into cancelled, successors
+  from (
+    select x.id, x.attempt, x.lease_until
+    from job x
+    where x.id = any (ids) and x.dedup_key is not null and _has_started(x.token)
+    offset 0
+  ) j
+  cross join lateral (
+    select s.id
+    from link l
+    cross join lateral (select x.id from job x where x.id = l.job_id offset 0) s
+    where l.on_id = j.id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+    limit 1
+  ) successor
+  where not exists (
+      select from link l
+      where l.on_id = j.id and l.on_id > 0 and not _is_predecessor_link(l.child, l.result)
+      offset 0)
+    -- A parent that has not failed is about to run for the results of its children.
+    and not exists (
+      select from link l
+      where l.job_id = j.id and l.child
+        and (l.outcome is null or j.attempt = 0 and j.lease_until is null)
+      offset 0);
+  if cancelled is null then
+    return '{}'::bigint[];
+  end if;
+
+  update job j
+  set last_error = left(errors[width_bucket(j.id, ids)], 8192)
+  where j.id = any (cancelled) and errors[width_bucket(j.id, ids)] is not null;
+  with removed as (
+    delete from job j where j.id = any (cancelled) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  perform _finish_jobs(ended, 'cancelled');
+
+  -- Neither restore_job nor a repetition of the earlier request may bring the old payload back.
+  update done_job d
+  set restore_data = d.restore_data || '{"resubmitted": true}'
+  where d.id = any (cancelled);
+  perform _forward_external_ids(u.id, u.successor_id)
+  from unnest(cancelled, successors) u (id, successor_id);
+  return cancelled;
+end
+$$;
+
+comment on function _cancel_superseded is 'Private: cancels those of the jobs that have a successor, and returns their ids in ascending order. The last attempt of each job has ended without an ack.';
+
 -- _clean_up_jobs: updates the links, dedup keys and groups of jobs that were just deleted.
 --
--- Locks:  as _delete_links, _record_link_outcome and _release_keys_and_slots.
+-- Locks:  as _delete_links, _record_link_outcome, _pass_to_predecessor and
+--         _release_keys_and_slots.
 -- Raises: nothing.
 -- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
 --         that the DELETE waited for. outcome is acked, dead or cancelled. results and errors
@@ -17560,7 +17938,16 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  predecessors bigint[];
 begin
+  -- A job that ends without an ack may still have waited for its predecessor.
+  if outcome <> 'acked' and items is not null then
+    predecessors := array(
+      select case when e.dedup_key is not null
+        then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
+      from unnest(items) e);
+  end if;
   -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
@@ -17570,6 +17957,11 @@ begin
     perform _record_link_outcome(ids, outcome, results, errors);
   end if;
   if items is not null then
+    if num_nonnulls(variadic predecessors) > 0 then
+      perform _pass_to_predecessor(items[p.i], p.id, outcome = 'cancelled')
+      from unnest(predecessors) with ordinality p (id, i)
+      where p.id is not null;
+    end if;
     perform _release_keys_and_slots(items, outcome = 'cancelled');
   end if;
 end
@@ -18728,6 +19120,51 @@ $$;
 
 comment on function _apply_replacement is 'Private: makes the transaction''s deferred call for a key, if there is one.';
 
+-- _await_predecessor: parks a newly inserted job on its predecessor, if it has one.
+--
+-- Locks:  the job's row, which the caller has inserted; as _add_lane, _flag_linked and
+--         _cancel_if_queued.
+-- Raises: as _flag_linked.
+-- Notes:  A job that is suspended, or parked on a dependency, stays so. A claim evaluates it later.
+create or replace function _await_predecessor(job_id bigint, lane_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  predecessor_id constant bigint := (
+    select l.on_id from link l
+    where l.job_id = _await_predecessor.job_id and _is_predecessor_link(l.child, l.result));
+begin
+  if predecessor_id is null then
+    return;
+  end if;
+  perform _add_lane(lane_id, linked => true);
+  update job j
+  set linked = true,
+    children = null,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency()
+      else coalesce(j.turn, _turn_queued()) end,
+    waits_for = case when j.run_at < 'infinity' then predecessor_id else j.waits_for end,
+    resume_at = _time_to_resume(j, _now()),
+    run_at = 'infinity'
+  where j.id = job_id;
+  -- The trigger link_committed does the rest, unless this transaction has locked the predecessor or
+  -- the trigger has fired before the job existed.
+  if (predecessor_id = any (_pending_link_flags())) is not true then
+    perform _flag_linked(array[predecessor_id]);
+    perform _cancel_if_queued(predecessor_id);
+  end if;
+end
+$$;
+
+comment on function _await_predecessor is 'Private: parks a newly inserted job on its predecessor, if it has one.';
+
 -- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
 -- arguments, and `items` is the option of that name or null.
 --
@@ -19077,8 +19514,8 @@ comment on function _insert_new_batch is 'Private: inserts a nonempty batch of j
 -- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
 -- is the id that _take_job_keys has chosen, or null for a job without keys.
 --
--- Locks:  as _register_producer, then as _link_new_jobs.
--- Raises: as _link_new_jobs.
+-- Locks:  as _register_producer, then as _link_new_jobs and _await_predecessor.
+-- Raises: as _link_new_jobs and _await_predecessor.
 create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
 returns bigint
 language plpgsql
@@ -19119,13 +19556,17 @@ begin
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
-  if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0
+  then
     -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);
     end if;
     if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
       perform _link_request(array[job_id], r);
+    end if;
+    if _replaces(r.dedup_mode) then
+      perform _await_predecessor(job_id, lane);
     end if;
     if _has_initial_state(r.options) then
       perform _set_initial_state(array[job_id], r.options);
@@ -19237,7 +19678,8 @@ begin
       clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
       case when same_lane then old_due end);
   elsif _keeps_position(replaced, r, clock) then
-    due := old_due;
+    -- The backoff belongs to the payload that has failed.
+    due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
   else
     due := _run_time(clock, r.delay, r.run_at);
   end if;
@@ -19278,6 +19720,39 @@ end
 $$;
 
 comment on function _kept_by_replacement is 'Private: returns the columns of a new job that depend on the job that it replaces: enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.';
+
+-- _link_predecessor: links the job of a request to the live job whose dedup key it has taken.
+--
+-- Locks:  as _flag_links_on_replica.
+-- Raises: as _flag_links_on_replica.
+-- Notes:  The job need not exist yet. The caller must pass it to _await_predecessor when it does.
+--         As in _add_dependencies, the predecessor is not locked, and can end before the commit.
+create or replace function _link_predecessor(job_id bigint, predecessor_id bigint, r job_request)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  own_row constant boolean := exists (
+    select from job j where j.id = predecessor_id and _written_by_this_xact(j.xmin));
+begin
+  -- _add_dependencies links a job that the request names, and on_dead then applies.
+  if predecessor_id = any (r.depends_on) then
+    return;
+  end if;
+  perform _defer_link_flag(predecessor_id) where not own_row;
+  insert into link (job_id, on_id, child, at_commit, result)
+  values (_link_predecessor.job_id, predecessor_id, false, not own_row, _predecessor_mark());
+  perform _flag_links_on_replica();
+end
+$$;
+
+comment on function _link_predecessor is 'Private: links the job of a request to the live job whose dedup key it has taken.';
 
 -- _link_request: gives new jobs the parent, dependencies and on_dead of their request.
 --
@@ -19451,8 +19926,9 @@ comment on function _outbox_request is 'Private: returns the request that the ar
 -- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
 -- job's id, which stays the same.
 --
--- Locks:  as _register_producer, then as _link_request, then as _unpark_group_jobs.
--- Raises: as _link_request.
+-- Locks:  as _register_producer, then as _link_request and _await_predecessor, then as
+--         _unpark_group_jobs.
+-- Raises: as _link_request and _await_predecessor.
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
 language plpgsql
@@ -19463,6 +19939,8 @@ declare
   lane constant bigint := _lane_id(target.id, r.priority);
   clock constant timestamptz := _producer_clock(lane);
   kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  predecessor_id constant bigint := case when replaced.linked
+    then _predecessor_of(replaced.id, target.id, r.dedup_key) end;
   timing text;
 begin
   if r.priority <> 0 or r.group_key is not null then
@@ -19485,13 +19963,20 @@ begin
   );
   perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
 
-  -- A job that holds its group's slot while it waits for a retry has a delay beside its position.
-  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock) then
+  -- A job that holds its group's slot while it is snoozed has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock)
+    and not _has_failed(replaced)
+  then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
     perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- _link_request has deleted the job's links, but a successor must go on waiting.
+  if predecessor_id is not null then
+    perform _link_predecessor(replaced.id, predecessor_id, r);
+    perform _await_predecessor(replaced.id, lane);
   end if;
   -- Other jobs of the old group were parked until the deleted row would end.
   if replaced.awaited then
@@ -19673,8 +20158,8 @@ comment on function _set_initial_state is 'Private: applies the options child_re
 -- _take_dedup_key: gives the dedup key of a request to a new job id, or returns or replaces the job
 -- that holds it. The result is that of _take_job_keys.
 --
--- Locks:  as _resolve_key, then as _replace_job.
--- Raises: as _resolve_key and _replace_job.
+-- Locks:  as _resolve_key, then as _replace_job or _link_predecessor.
+-- Raises: as _resolve_key, _replace_job and _link_predecessor.
 create or replace function _take_dedup_key(
   target queue,
   r job_request,
@@ -19719,6 +20204,13 @@ begin
     -- A window begins at the job's enqueued_at, so _insert_new_job assigns such a key.
     if not has_window then
       perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
+    end if;
+    -- The holder could not be replaced, so the new job is its successor. Under a policy, `ignore`
+    -- can take a key from a live job too. A job cannot wait for a job that waits for its parent.
+    if resolved.holder is not null and _replaces(r.dedup_mode)
+      and (r.parent_id is null or not _waits_for_job(resolved.holder, r.parent_id))
+    then
+      perform _link_predecessor(job_id, resolved.holder, r);
     end if;
   end if;
 end
@@ -20012,13 +20504,21 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. A running job is not replaced, nor is one that has children or
-  whose expired lease has not been swept. In those cases the new job is inserted and takes over the
-  key. The call warns if it deletes signals that the job has not received. A suspended job stays
-  suspended. Without `delay` or `run_at` the job keeps its run time, but a new priority makes it due
-  at once.
+* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+  A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
+  due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job is not replaced if it has a lease or children, or if its `dedup_for` window has ended. The new
+job is inserted as its successor: it takes over the key, and waits until its predecessor has ended
+in any way. A descendant of the predecessor does not wait. If the successor ends first, the key
+returns to the predecessor.
+
+If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
+successor. A predecessor is not cancelled if it has a parent, unfinished children or a job that
+names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
@@ -20711,6 +21211,66 @@ $$;
 
 comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
 
+-- _fail_attempts: locks the jobs of a batch that have a valid lease, records their errors, and
+-- ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.
+--
+-- Locks:  the job rows, in id order; as _record_errors, _cancel_superseded and _dead_letter_jobs.
+-- Raises: nothing.
+-- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
+create or replace function _fail_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out dead bigint[],
+  out cancelled bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+  has_keys boolean;
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    bool_or(x.dedup_key is not null)
+  into failed, failed_errors, dead, has_keys
+  from (
+    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if has_keys then
+    cancelled := _cancel_superseded(failed, failed_errors);
+    dead := _without_ids(dead, cancelled);
+  end if;
+  if dead is not null then
+    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
+      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
+  end if;
+end
+$$;
+
+comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+
 -- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
 -- _sort_batch.
 --
@@ -20842,57 +21402,6 @@ end
 $$;
 
 comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
-
--- _record_failed_attempts: locks the jobs of a batch that have a valid lease, and records their
--- errors. It returns those without another attempt, in id order, or nulls if there are none.
---
--- Locks:  the job rows, in id order; as _record_errors.
--- Raises: nothing.
--- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
-create or replace function _record_failed_attempts(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  clock timestamptz,
-  out exhausted_ids bigint[],
-  out exhausted_errors text[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  failed bigint[];
-  failed_errors text[];
-begin
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, exhausted_ids, exhausted_errors
-  from (
-    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-end
-$$;
-
-comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
 
 -- _record_reported_failures: records that the current attempt of each job ended without a crash,
 -- although its last_error is that of an expired lease.
@@ -21065,6 +21574,73 @@ $$;
 
 comment on function _set_keep_done is 'Private: overrides the history retention of jobs that are about to be acked.';
 
+-- _settle_crashes: retries jobs that have killed a process of their worker, or dead-letters them at
+-- max_crashes. It returns the outcomes in input order.
+--
+-- Locks:  as _lock_batch, _record_crashes, _cancel_superseded, _dead_letter_jobs and retry_many.
+-- Raises: as retry_many.
+-- Notes:  The worker's other jobs have survived, so these do not become suspects.
+create or replace function _settle_crashes(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  cancelled bigint[];
+begin
+  perform _lock_batch(job_ids, tokens);
+  select array_agg(c.id) filter (where c.limit_error is null) as retryable,
+    array_agg(c.id order by c.id) filter (where c.limit_error is not null) as exhausted,
+    array_agg(c.error order by c.id) filter (where c.limit_error is not null) as attempt_errors,
+    array_agg(concat_ws(E'\n', c.limit_error, c.error) order by c.id)
+      filter (where c.limit_error is not null) as final_errors,
+    array_agg(c.ordinal) filter (where c.limit_error is not null) as ended_items
+  into crashed
+  from (
+    select distinct on (u.id) u.id, u.error, u.ordinal, _fatal_crash_error(u.id) as limit_error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > _now()
+      -- _lock_batch tries only one token of an id that is repeated.
+      for update
+    ) valid
+    order by u.id, u.ordinal
+  ) c;
+
+  if crashed.exhausted is not null then
+    perform _record_errors(crashed.exhausted, crashed.attempt_errors);
+    cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
+    perform _dead_letter_jobs(
+      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+    from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
+    where u.id <> all (cancelled)
+    having count(*) > 0;
+  end if;
+  if crashed.retryable is not null then
+    perform _record_crashes(crashed.retryable);
+  end if;
+  return array(
+    select case
+      when (r.ordinal = any (crashed.ended_items)) is not true then r.outcome
+      when job_ids[r.ordinal] = any (cancelled) then 'cancelled'
+      else 'dead' end
+    from retry_many(job_ids, tokens, errors, delays) r);
+end
+$$;
+
+comment on function _settle_crashes is 'Private: retries jobs that have killed a process of their worker, or dead-letters them at max_crashes. It returns the outcomes in input order.';
+
 -- _settle_mixed: applies a different action to each job and returns the outcomes in input order.
 --
 -- Locks:  the job rows, in id order; as the batch function of each action.
@@ -21132,7 +21708,7 @@ begin
     -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
-    perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
+    perform _check_choice('action', batch.action, '{ack,retry,crash,release,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -21141,6 +21717,7 @@ begin
           batch.ids, batch.tokens, case when results is not null then batch.results end))
       when 'retry' then array(
         select outcome from retry_many(batch.ids, batch.tokens, batch.errors, batch.delays))
+      when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
@@ -21157,7 +21734,7 @@ begin
   if error_details is not null then
     perform _add_error_details(u.id, u.details)
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
-    where u.details is not null and u.outcome in ('retried', 'dead');
+    where u.details is not null and u.outcome in ('retried', 'dead', 'cancelled');
   end if;
 
   -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
@@ -21167,7 +21744,7 @@ begin
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
       when u.action = 'release' then 'released'
-      when u.action = 'retry' then
+      when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'
@@ -21228,6 +21805,54 @@ end
 $$;
 
 comment on function _sort_batch is 'Private: returns a batch''s ids in ascending order, their input indexes and a slice size.';
+
+-- _undo_crash: gives a job the state that it would have if its latest expired lease had been
+-- exempt when it was recovered. `crash` is the row that counts that lease.
+--
+-- Locks:  that row, and the job's row of suspect. The caller has locked the job.
+-- Raises: nothing.
+-- Notes:  _record_stopped_attempts and _record_suspects define that state.
+create or replace function _undo_crash(crash crash_count)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  remaining constant integer := crash.crashes - 1;
+begin
+  insert into stopped_attempt (job_id, number)
+  select e.job_id, e.number from job_error e where e.job_id = crash.job_id
+  order by e.number desc limit 1
+  on conflict do nothing;
+  if not found then
+    return;  -- The lease is already exempt, so the row counts only earlier crashes.
+  end if;
+
+  if remaining = 0 then
+    delete from crash_count c where c.job_id = crash.job_id and c.token = crash.token;
+    -- As in _record_reported_failures, but the job may have begun another attempt.
+    insert into suspect (job_id, attempt, max_held, since)
+    values (crash.job_id, crash.attempt, _max_integer(), _now())
+    on conflict (job_id) do update
+    set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
+    return;
+  end if;
+  update crash_count c set crashes = remaining
+  where c.job_id = crash.job_id and c.token = crash.token;
+  if remaining = 1 then
+    delete from suspect s where s.job_id = crash.job_id;
+  elsif remaining < _crashes_until_isolated() then
+    update suspect s set max_held = 4 where s.job_id = crash.job_id;
+  end if;
+end
+$$;
+
+comment on function _undo_crash is 'Private: gives a job the state that it would have if its latest expired lease had been exempt when it was recovered. `crash` is the row that counts that lease.';
 
 -- ack: completes a job.
 --
@@ -21632,7 +22257,8 @@ comment on function dead_letter is $comment$
 Fails a job permanently, regardless of its remaining attempts.
 
 The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
-`dead`, or `lost` or `gone` as in `ack`.
+`dead`, or `lost` or `gone` as in `ack`. A job that has a successor (see `enqueue`) is cancelled
+instead, and the function returns `cancelled`.
 
 A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
 `schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
@@ -21653,7 +22279,7 @@ $comment$;
 
 -- dead_letter_many: fails several jobs permanently and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _dead_letter_jobs.
+-- Locks:  the job rows, in id order; as _cancel_superseded and _dead_letter_jobs.
 -- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
 create or replace function dead_letter_many(
   job_ids bigint[],
@@ -21677,6 +22303,9 @@ declare
   last integer;
   failed bigint[];
   last_errors text[];
+  has_keys boolean;
+  cancelled bigint[];
+  dead bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('dead_letter_many');
@@ -21699,10 +22328,12 @@ begin
   end if;
 
   -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into failed, last_errors
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
+    bool_or(x.dedup_key is not null)
+  into failed, last_errors, has_keys
   from (
-    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
+    select j.id, j.dedup_key,
+      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -21713,12 +22344,23 @@ begin
 
   -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
   perform _record_errors(failed, last_errors);
-  perform _dead_letter_jobs(failed, 'failed', last_errors);
+  dead := failed;
+  if has_keys then
+    cancelled := _cancel_superseded(failed, last_errors);
+    dead := coalesce(_without_ids(failed, cancelled), '{}');
+    last_errors := array(
+      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
+  end if;
+  perform _dead_letter_jobs(dead, 'failed', last_errors);
 
   -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
+    case
+      when _is_in_sorted(u.job_id, dead) then 'dead'
+      when u.job_id = any (cancelled) then 'cancelled'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -21940,7 +22582,8 @@ $$;
 comment on function release is $comment$
 Puts a job back in its queue without using an attempt.
 
-Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`.
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`. A job
+that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -21956,7 +22599,7 @@ $comment$;
 
 -- release_many: releases several jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes.
+-- Locks:  the job rows, in id order; as _register_job_lanes and _cancel_superseded.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 -- Notes:  Only attempt is decremented. The fencing token must never decrease.
 create or replace function release_many(
@@ -21981,6 +22624,8 @@ declare
   last integer;
   stamp timestamptz;
   done bigint[];
+  has_keys boolean;
+  cancelled bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('release_many');
@@ -22021,15 +22666,23 @@ begin
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.dedup_key
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
+  into done, has_keys
+  from updated u;
+  if has_keys then
+    cancelled := _cancel_superseded(done, null);
+  end if;
   perform _notify_job_queues(done);
 
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, done) then 'released'
-      else _lost_or_gone(u.job_id) end
+    case
+      when u.job_id = any (cancelled) then 'cancelled'
+      when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -22050,6 +22703,72 @@ Errors: 22023.
 Example:
   select * from pgq_sql.release_many(job_ids => '{1}', tokens => '{1}');
   -- 1 | 1 | released
+$comment$;
+
+-- report_outage: records that these leases have expired because the database was unavailable.
+--
+-- Locks:  the job rows, in id order; as _undo_crash.
+-- Raises: 22023 for a null job id or token, or arrays of different lengths.
+-- Notes:  Claims use up tokens without an attempt, when they revoke an expired lease or release a
+--         suspect. The lease can therefore be recorded under a higher token than the given one.
+create or replace function report_outage(job_ids bigint[], tokens bigint[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lease record;
+  subject job;
+  crash crash_count;
+begin
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  for lease in
+    select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1, 2
+  loop
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    select * into subject from job j where j.id = lease.id and j.token >= lease.token
+    for no key update;
+    continue when not found;
+
+    select * into crash
+    from crash_count c
+    where c.job_id = lease.id and c.token >= lease.token
+      and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
+    if found then
+      perform _undo_crash(crash);
+      insert into stopping_lease values (crash.job_id, crash.token) on conflict do nothing;
+    elsif subject.lease_until <= _now() then
+      -- The lease has not been recovered yet.
+      insert into stopping_lease values (subject.id, subject.token) on conflict do nothing;
+    end if;
+  end loop;
+end
+$$;
+
+comment on function report_outage is $comment$
+Records that these leases have expired in an outage of the database, so that they are no crashes.
+
+Call it after reconnecting, for the leases that you have lost because their renewals failed. Each
+still uses an attempt, but does not count towards `max_crashes` or make the job a suspect. The job
+may have been recovered or claimed again in the meantime.
+
+The function ignores valid leases and jobs that have ended. That includes a job which the recovery
+has dead-lettered, because it was one crash short of `max_crashes`. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.report_outage(job_ids => '{1}', tokens => '{1}');
 $comment$;
 
 -- require_lease: checks a lease and protects the job until the transaction ends.
@@ -22228,7 +22947,8 @@ comment on function retry is $comment$
 Schedules another attempt of a failed job.
 
 Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
-with the reason `max attempts exceeded`, and the function returns `dead`.
+with the reason `max attempts exceeded`, and the function returns `dead`. A job that has a successor
+(see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -22246,7 +22966,7 @@ $comment$;
 
 -- retry_many: retries several failed jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes and _dead_letter_jobs.
+-- Locks:  the job rows, in id order; as _fail_attempts and _register_job_lanes.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 create or replace function retry_many(
   job_ids bigint[],
@@ -22294,15 +23014,9 @@ begin
     return;
   end if;
 
-  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
-  -- could deadlock with heartbeat_many.
-  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Dead-letter the jobs that have used their last attempt.
-  if failed.exhausted_ids is not null then
-    perform _dead_letter_jobs(
-      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
-  end if;
+  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
+  -- stage locked its own jobs, it could deadlock with heartbeat_many.
+  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
 
   -- Schedule the jobs that remain, and notify idle consumers.
   retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
@@ -22313,7 +23027,8 @@ begin
   select u.ordinal, u.job_id,
     case
       when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.exhausted_ids) then 'dead'
+      when u.job_id = any (failed.dead) then 'dead'
+      when u.job_id = any (failed.cancelled) then 'cancelled'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -25513,6 +26228,7 @@ comment on function _insert_step is 'Private: stores a step, wait or signal with
 --         In a group with one slot the job keeps that slot, so that the group stays in order. In
 --         other groups it frees its slot, and joins the group again when it is due.
 --         A parent that was woken before its children had ended is evaluated again.
+--         A job with a successor is cancelled. Its handler must stop as for any other wait.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
 language plpgsql
@@ -25528,7 +26244,7 @@ declare
   delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
   item loose_end;
 begin
-  if release(job_id, token, delay) <> 'released' then
+  if release(job_id, token, delay) not in ('released', 'cancelled') then
     return 'lost';
   end if;
   update job j
@@ -26587,7 +27303,7 @@ Returns a signal of a running job, or releases the job until the signal arrives.
 * `signalled`: `value` is the signal's value. Each signal ends one wait.
 * `timed out`: the deadline has passed.
 * `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
-  again at the signal or the deadline.
+  again at the signal or the deadline, unless it has a successor (see `enqueue`).
 * `lost` or `gone`, as in `ack`.
 
 After `signalled` or `timed out`, every later call with this name returns the same. A wait that has
@@ -28555,10 +29271,10 @@ begin
     raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
       left(options['max_backlog']::text, 50) using errcode = '22023';
   end if;
-  if options['max_crashes'] <> 'null' and not _is_number_between(
+  if options['max_crashes'] not in ('null', to_jsonb(unlimited())) and not _is_number_between(
     options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
   then
-    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+    raise exception 'max_crashes is % but must be an integer from % to 1000000, or unlimited()',
       left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
       using errcode = '22023', hint = format(
         'A healthy job can share %s crashes with the job that causes them.',
@@ -28810,7 +29526,8 @@ comment on function _reset_queue_settings is 'Private: restores the named settin
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
 -- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
---         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
+--         max_crashes gets its default instead. A queue without that option or group_rate_limit has
+--         no such limit, so unlimited() removes them.
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
 language plpgsql
@@ -28826,6 +29543,11 @@ begin
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
+  end if;
+  if options['max_crashes'] = to_jsonb(unlimited()) then
+    options['max_crashes'] := 'null';
+  elsif coalesce(options['max_crashes'] = 'null', 'max_crashes' = any (reset)) then
+    options['max_crashes'] := '6';
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id
@@ -28983,10 +29705,10 @@ Arguments:
   dead_group: What a dead job does to its group: `skip` or `block`.
   notify: Whether idle consumers are notified of new jobs.
   max_payload: The maximum size of a payload in bytes of JSON text.
-  reset: The names of settings to restore to their defaults, and of options to remove.
+  reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
-  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
-    option.
+  options: A JSON object with the options of `create_queue` to change. A JSON null restores an
+    option's default.
 
 Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -29075,7 +29797,7 @@ begin
   insert into given_retry_limit select created.version where retry_max_delay = '5 min';
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
-  perform _set_queue_options(created.id, options, '{}');
+  perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
   return true;
 end
@@ -29127,17 +29849,19 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
-  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
-    attempts left. 4 to 1000000. The default is no limit. It also applies to existing jobs. A
-    healthy job can crash three times beside a faulty one, and twice more for each further one.
-    An expiry in an outage counts, and one at `max_run_time` does not. Any other end of an attempt,
-    or a redrive, resets the count.
+  max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
+    left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
+    to those of an outbox. A crash is an expired lease, or the action `crash` of `settle_and_claim`.
+    `announce_stop` and `report_outage` exempt a lease. Any other end of an attempt, such as at
+    `max_run_time`, or a redrive, resets the count. A healthy job can crash three times beside a
+    faulty one, and twice more for each further one. A queue without a limit has no row for this
+    option in `queue_options`.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
+    applies with a warning.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -35206,7 +35930,7 @@ tree, restore the parent, then its children, and then resume the parent.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
-and `gone` if it is not stored.
+and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
   job_id: The cancelled job.
@@ -38484,7 +39208,7 @@ comment on function _import_groups is 'Private: applies the pauses, own limits a
 --
 -- Locks:  as _reserve_key, by key.
 -- Raises: JQ004 if another job holds the key of a live job.
--- Notes:  A key that is in use is skipped if its job has ended or expired.
+-- Notes:  A key that is in use is skipped if its job has ended or expired, or its window has ended.
 --         A live job takes over the window that its original has left. Such a window survives a
 --         purge if the job was redriven, or if a producer had the key locked.
 create or replace function _import_keys()
@@ -38523,7 +39247,8 @@ begin
       and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
-    continue when holder is not null and (wanted.expired or not wanted.live);
+    continue when holder is not null
+      and (wanted.expired or not wanted.live or wanted.until <= clock);
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';
@@ -40484,8 +41209,8 @@ return set_config(
 
 comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
 
--- _record_stopped_attempts: records that the leases of these jobs have expired after announce_stop,
--- and passes the count of crashes and the state as a suspect on to their next attempts.
+-- _record_stopped_attempts: records that the leases of these jobs have expired in a stop or an
+-- outage, and passes the count of crashes and the state as a suspect on to the next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
 -- Raises: nothing.
@@ -40545,7 +41270,7 @@ begin
 end
 $$;
 
-comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired after announce_stop, and passes the count of crashes and the state as a suspect on to their next attempts.';
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired in a stop or an outage, and passes the count of crashes and the state as a suspect on to the next attempts.';
 
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
@@ -40788,7 +41513,7 @@ declare
 begin
   if retryable is not null then
     -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
-    -- begun to stop.
+    -- begun to stop, or has reported an outage.
     stopped := array(
       select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
     crashed := array(select unnest(unrenewed) except select unnest(stopped));
@@ -41140,8 +41865,8 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _dead_letter_jobs,
---         _requeue_swept_jobs and _advance_tail.
+-- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
+--         _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -41173,6 +41898,7 @@ declare
   locked record;
   failed bigint[];
   errors text[];
+  cancelled bigint[];
 begin
   -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
   -- later statements see all jobs before it.
@@ -41211,6 +41937,11 @@ begin
     failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
+    cancelled := _cancel_superseded(failed, errors);
+    if cancelled <> '{}' then
+      locked.retryable := _without_ids(locked.retryable, cancelled);
+      locked.exhausted := _without_ids(locked.exhausted, cancelled);
+    end if;
   end if;
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
@@ -41228,7 +41959,7 @@ begin
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
@@ -41855,7 +42586,7 @@ $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
 
--- _crash_findings: returns doctor's findings about jobs whose leases keep expiring.
+-- _crash_findings: returns doctor's findings about jobs that keep crashing.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -41868,16 +42599,13 @@ as $$
 begin
   return query
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
-    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+    concat(format('job %s has crashed %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
     _expired_lease_hint() || 'If so, this number keeps rising. '
-      || coalesce((
-        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
-          trim_scale(o.value::numeric))
-        from queue q
-        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
-        where q.name = c.queue collate "C" and q.current
-      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
+      || coalesce(
+        'The queue''s max_crashes dead-letters it at ' || _crash_limit(c.job_id)
+          || ' crashes in a row. ',
+        'Set the queue''s max_crashes to dead-letter such jobs, unless it is an outbox. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
@@ -41889,7 +42617,7 @@ begin
 end
 $$;
 
-comment on function _crash_findings is 'Private: returns doctor''s findings about jobs whose leases keep expiring.';
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs that keep crashing.';
 
 -- _death_findings: returns doctor's findings about jobs that died of expired leases, or under the
 -- default retry settings.
@@ -41930,7 +42658,7 @@ begin
   -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
   -- severity is lower than in _crash_findings.
   (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
-    format('%s or more jobs have died of an expired lease in 24 hours, such as job %s',
+    format('%s or more jobs have died of a crash in 24 hours, such as job %s',
       count(*), max(e.id)),
     _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
       || _listing_hint(jsonb_build_object(
@@ -41970,7 +42698,7 @@ comment on function _death_findings is 'Private: returns doctor''s findings abou
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A dead job keeps no other record of this. _expiry_errors and _max_crashes_error write
+-- Notes:  A dead job keeps no other record of this. _expiry_errors and _fatal_crash_error write
 --         these errors.
 create or replace function _ended_by_lease(error text)
 returns text
@@ -42216,27 +42944,22 @@ $$;
 
 comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
 
--- _group_stall: returns one row if a backlog of a queue waits for the slots of groups. key is the
--- group with most of these jobs.
+-- _parked_groups: returns the groups of a queue in which jobs wait for a slot. since is when the
+-- first of these jobs was due.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Only parked jobs count, because the others are ready and belong to the ordinary backlog.
---         It reads both ends of each lane's parked and suspended jobs. Paused and exhausted groups
---         have their own findings.
+--         It reads the first n and the last 1,000 of each lane's parked and suspended jobs. Paused
+--         and exhausted groups have their own findings.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _group_stall(target queue, clock timestamptz)
-returns table (key text, jobs bigint, duration interval)
+create or replace function _parked_groups(target queue, n integer, clock timestamptz)
+returns table (key text, jobs bigint, since timestamptz)
 language sql
 stable
 as $$
-  select (array_agg(g.group_key order by g.jobs desc, g.group_key))[1], sum(g.jobs)::bigint,
-    clock - min(g.since)
+  select g.group_key, g.jobs, g.since
   from (
-    select min(o.value::integer) as max_backlog
-    from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
-  ) o
-  cross join lateral (
     select p.group_key, count(*) as jobs, min(p.resume_at) as since
     from (
       select distinct i.id from lane i
@@ -42244,7 +42967,7 @@ as $$
     ) l
     cross join lateral (
       select j.id, j.turn, j.group_key, j.resume_at
-      from _first_jobs(l.id, 'infinity', 'infinity', least(greatest(o.max_backlog, 1000), 100000)) j
+      from _first_jobs(l.id, 'infinity', 'infinity', n) j
       union
       (select j.id, j.turn, j.group_key, j.resume_at from job j
       where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
@@ -42257,11 +42980,9 @@ as $$
   where case when (select * from _has_group_limits((target).id))
     then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
     else true end
-  having sum(g.jobs) > min(o.max_backlog)
-    or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
 $$;
 
-comment on function _group_stall is 'Private: returns one row if a backlog of a queue waits for the slots of groups. key is the group with most of these jobs.';
+comment on function _parked_groups is 'Private: returns the groups of a queue in which jobs wait for a slot. since is when the first of these jobs was due.';
 
 -- _has_recent_claims: returns one row, which is true if a consumer has claimed from the queue since
 -- the given time, even one that does not call report_worker.
@@ -42307,6 +43028,63 @@ as $$
 $$;
 
 comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
+-- _held_groups: returns the groups of a queue whose jobs have waited for 15 minutes while failing
+-- jobs held all their slots. job_id is the one that began to fail last.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It examines up to 10 slots of each group that _parked_groups finds.
+create or replace function _held_groups(target queue, clock timestamptz)
+returns table (key text, job_id bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '15 minutes';
+begin
+  -- Most queues have no group, which one probe shows.
+  if _is_paused(target.id, target.paused) or not exists (
+    select from job j
+    where _queue_of(j.lane_id) = target.id and j.group_key is not null
+      and j.turn = _turn_holds_slot())
+  then
+    return;
+  end if;
+  return query
+  select g.key collate "default", holder.id, clock - greatest(g.since, holder.failing_since)
+  from (select * from _parked_groups(target, 1000, clock) p where p.since < latest_start offset 0) g
+  cross join lateral (
+    select s.id,
+      case when s.last_error is null then null
+        -- A running job may have recovered from one or two failures, and simply take long.
+        when s.lease_until > clock and s.runs > _failure_threshold()
+          or (s.lease_until > clock) is not true and _substate(s.id, clock) = 'retrying'
+        then (
+          select min(f.failed_at)
+          from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
+      end as failing_since
+    from (
+      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      from job j
+      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
+        and j.turn = _turn_holds_slot()
+      limit 10
+    ) s
+    -- A job that is not failing comes first, because the group advances in its slot.
+    order by 2 desc nulls first
+    limit 1
+  ) holder
+  where holder.failing_since < latest_start;
+end
+$$;
+
+comment on function _held_groups is 'Private: returns the groups of a queue whose jobs have waited for 15 minutes while failing jobs held all their slots. job_id is the one that began to fail last.';
 
 -- _history_findings: returns doctor's finding about expired history that nobody sweeps.
 --
@@ -42919,6 +43697,42 @@ $$;
 
 comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
 
+-- _recent_death_findings: returns doctor's findings about queues whose jobs are dying now.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  death_count has a few rows for each queue, and includes the dead letters that a consumer
+--         has already taken.
+create or replace function _recent_death_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'jobs are dying', format('queue "%s"', q.name),
+    format('the latest job died %s ago', date_trunc('second', clock - d.last_at)),
+    format('Fix the cause, then redrive the jobs. To count them by error, run: '
+      'select * from %I.count_dead_by_error(%L);', current_schema(), q.name)
+  from (
+    select c.queue, max(c.last_at) as last_at from death_count c
+    where c.last_at between clock - interval '10 minutes' and clock
+    group by c.queue
+  ) d
+  cross join lateral (select v.name from queue v where v.name = d.queue and v.current offset 0) q
+  order by q.name;
+end
+$$;
+
+comment on function _recent_death_findings is 'Private: returns doctor''s findings about queues whose jobs are dying now.';
+
 -- _recent_outcomes: returns how many attempts in a queue the workers have reported as completed and
 -- as retried, in the last `minutes` minutes including the current one.
 --
@@ -42979,7 +43793,7 @@ begin
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
       and not _is_outbox_job(j.max_attempts, j.headers)
-      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      -- A job is not at fault if its lease expired in an announced stop or a reported outage.
       and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
         and _is_stop_announced(j.id, j.token))
       -- CASE makes the cheap test run first.
@@ -43340,7 +44154,7 @@ $$;
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
 
 -- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
--- failing jobs that hold slots, and schedules that skip their ticks.
+-- failing jobs that hold groups or slots, and schedules that skip their ticks.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -43366,6 +44180,24 @@ begin
       || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
+  order by q.name;
+
+  return query
+  select 'warning', 'failing job holds group', format('queue "%s"', q.name),
+    concat(
+      format('job %s has held group "%s" for %s',
+        h.job_id, left(h.key, 200), date_trunc('second', h.duration)),
+      '; failing jobs hold ' || nullif(h.groups, 1) || ' or more groups'),
+    'The group waits until the job succeeds or dies. Fix the cause and promote the job, or end it '
+      'with dead_letter_job. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'ids', array[h.job_id]))
+  from queue q
+  cross join lateral (
+    select g.*, count(*) over () as groups from _held_groups(q, clock) g
+    order by g.duration desc, g.job_id
+    limit 1
+  ) h
+  where q.current
   order by q.name;
 
   return query
@@ -43413,7 +44245,7 @@ begin
 end
 $$;
 
-comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold slots, and schedules that skip their ticks.';
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold groups or slots, and schedules that skip their ticks.';
 
 -- _step_findings: returns doctor's findings about queues whose steps keep using their own attempts.
 --
@@ -43647,7 +44479,7 @@ $$;
 
 comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
 
--- crashing_jobs: returns the live jobs whose leases keep expiring.
+-- crashing_jobs: returns the live jobs that keep crashing.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -43690,7 +44522,7 @@ end
 $$;
 
 comment on function crashing_jobs is $comment$
-Returns the live jobs whose leases have expired three or more times in a row.
+Returns the live jobs that have crashed three or more times in a row, as `max_crashes` counts.
 
 `crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
 queue, with the most crashes first. A job with three crashes may only have shared its workers with
@@ -43726,6 +44558,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
@@ -43772,10 +44605,10 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
-functions and privileges of the installation. It also reports transactions that the owner of the
-schema cannot see. Later versions may add findings.
+It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
+failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
+storage, and the functions and privileges of the installation. It also reports transactions that the
+owner of the schema cannot see. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.
@@ -43914,8 +44747,9 @@ begin
   cross join lateral (
     values
       ('failing', f.duration),
-      ('group', (
-        select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
+      ('group', greatest(
+        (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
+        (select max(h.duration) from _held_groups(q, clock) h))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -43937,7 +44771,7 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
-* `group`: `backlog behind group`. The time for which the first job has been due.
+* `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
@@ -43963,6 +44797,30 @@ as $$
 $$;
 
 comment on function _is_declared_shared is 'Private: returns whether the schema''s comment says that an application shares it.';
+
+-- _group_stall: returns one row if a backlog of a queue waits for the slots of groups. key is the
+-- group with most of these jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _group_stall(target queue, clock timestamptz)
+returns table (key text, jobs bigint, duration interval)
+language sql
+stable
+as $$
+  select (array_agg(g.key order by g.jobs desc, g.key collate "C"))[1],
+    sum(g.jobs)::bigint, clock - min(g.since)
+  from (
+    select min(o.value::integer) as max_backlog
+    from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
+  ) o
+  cross join _parked_groups(target, least(greatest(o.max_backlog, 1000), 100000), clock) g
+  having sum(g.jobs) > min(o.max_backlog)
+    or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
+$$;
+
+comment on function _group_stall is 'Private: returns one row if a backlog of a queue waits for the slots of groups. key is the group with most of these jobs.';
 
 -- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
 -- row for each task. usual is the task's mean run time, or null if too few runs were reported.
@@ -47557,7 +48415,8 @@ begin
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);
   return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+    select r.job_id from release_many(ids, tokens, delays) r
+    where r.outcome in ('released', 'cancelled'));
 end
 $$;
 
@@ -48322,7 +49181,8 @@ Arguments:
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release` or `dead_letter`. Null means `ack`.
+  actions: `ack`, `retry`, `release`, `dead_letter` or `crash`. Null means `ack`. `crash` is a
+    `retry` that counts towards `max_crashes`, for a job whose child process has died.
   results: The result of each ack.
   errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
     `doctor` reports the job until its next claim.
@@ -49795,6 +50655,49 @@ begin
 end
 $$;
 
+create or replace function _record_failed_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out exhausted_ids bigint[],
+  out exhausted_errors text[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into failed, failed_errors, exhausted_ids, exhausted_errors
+  from (
+    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+end
+$$;
+
 create or replace function _record_unfinished_maintenance(queue_id bigint)
 returns text
 language sql
@@ -49938,6 +50841,8 @@ comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a l
 comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
 
 comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
+comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
 
 comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
 

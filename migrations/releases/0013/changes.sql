@@ -326,6 +326,45 @@ as $$
     'infinity') end
 $$;
 
+create or replace function _await_predecessor(job_id bigint, lane_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  predecessor_id constant bigint := (
+    select l.on_id from link l
+    where l.job_id = _await_predecessor.job_id and _is_predecessor_link(l.child, l.result));
+begin
+  if predecessor_id is null then
+    return;
+  end if;
+  perform _add_lane(lane_id, linked => true);
+  update job j
+  set linked = true,
+    children = null,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency()
+      else coalesce(j.turn, _turn_queued()) end,
+    waits_for = case when j.run_at < 'infinity' then predecessor_id else j.waits_for end,
+    resume_at = _time_to_resume(j, _now()),
+    run_at = 'infinity'
+  where j.id = job_id;
+  -- The trigger link_committed does the rest, unless this transaction has locked the predecessor or
+  -- the trigger has fired before the job existed.
+  if (predecessor_id = any (_pending_link_flags())) is not true then
+    perform _flag_linked(array[predecessor_id]);
+    perform _cancel_if_queued(predecessor_id);
+  end if;
+end
+$$;
+
+comment on function _await_predecessor is 'Private: parks a newly inserted job on its predecessor, if it has one.';
+
 create or replace function _batch_requests(
   shared job_request,
   items jsonb,
@@ -548,6 +587,125 @@ begin
     select
     from unnest('{lanes,leases,late,search,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
+end
+$$;
+
+create or replace function _cancel_if_queued(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform from job j where j.id = job_id and j.lease_until is null for update skip locked;
+  if found then
+    perform _cancel_superseded(array[job_id], null);
+  end if;
+end
+$$;
+
+comment on function _cancel_if_queued is 'Private: cancels a job that has just gained a successor, if it is back in its queue.';
+
+create or replace function _cancel_superseded(ids bigint[], errors text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cancelled bigint[];
+  successors bigint[];
+  ended job[];
+begin
+  select array_agg(j.id order by j.id), array_agg(successor.id order by j.id)
+  into cancelled, successors
+  from (
+    select x.id, x.attempt, x.lease_until
+    from job x
+    where x.id = any (ids) and x.dedup_key is not null and _has_started(x.token)
+    offset 0
+  ) j
+  cross join lateral (
+    select s.id
+    from link l
+    cross join lateral (select x.id from job x where x.id = l.job_id offset 0) s
+    where l.on_id = j.id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+    limit 1
+  ) successor
+  where not exists (
+      select from link l
+      where l.on_id = j.id and l.on_id > 0 and not _is_predecessor_link(l.child, l.result)
+      offset 0)
+    -- A parent that has not failed is about to run for the results of its children.
+    and not exists (
+      select from link l
+      where l.job_id = j.id and l.child
+        and (l.outcome is null or j.attempt = 0 and j.lease_until is null)
+      offset 0);
+  if cancelled is null then
+    return '{}'::bigint[];
+  end if;
+
+  update job j
+  set last_error = left(errors[width_bucket(j.id, ids)], 8192)
+  where j.id = any (cancelled) and errors[width_bucket(j.id, ids)] is not null;
+  with removed as (
+    delete from job j where j.id = any (cancelled) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  perform _finish_jobs(ended, 'cancelled');
+
+  -- Neither restore_job nor a repetition of the earlier request may bring the old payload back.
+  update done_job d
+  set restore_data = d.restore_data || '{"resubmitted": true}'
+  where d.id = any (cancelled);
+  perform _forward_external_ids(u.id, u.successor_id)
+  from unnest(cancelled, successors) u (id, successor_id);
+  return cancelled;
+end
+$$;
+
+comment on function _cancel_superseded is 'Private: cancels those of the jobs that have a successor, and returns their ids in ascending order. The last attempt of each job has ended without an ack.';
+
+create or replace function _cancelled_dependents(ids bigint[], n integer default null)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return array(
+    with recursive down (id, is_dependent) as (
+      select unnest(ids), false
+      union
+      select d.id, true
+      from down p
+      cross join lateral (
+        select x.job_id from link x
+        where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+        offset 0
+      ) l
+      cross join lateral (
+        select x.id from done_job x
+        where x.id = l.job_id and x.keep_until > clock and x.restore_data ? 'cause'
+        offset 0
+      ) d
+    )
+    select w.id from down w where w.is_dependent limit n);
 end
 $$;
 
@@ -814,6 +972,50 @@ end
 $$;
 
 comment on function _check_period is 'Private: rejects months and years in `every` or in an aligned dedup_for.';
+
+create or replace function _check_queue_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - _queue_option_names() else options end);
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
+    raise exception 'group_order is % but must be "fifo" or "round_robin"',
+      left(options['group_order']::text, 50) using errcode = '22023';
+  end if;
+  if options ? 'group_rate_interval' then
+    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
+  end if;
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
+    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
+  then
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
+      left(options['group_rate_limit']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_backlog'] <> 'null'
+    and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
+  then
+    raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
+      left(options['max_backlog']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_crashes'] not in ('null', to_jsonb(unlimited())) and not _is_number_between(
+    options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
+  then
+    raise exception 'max_crashes is % but must be an integer from % to 1000000, or unlimited()',
+      left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
+      using errcode = '22023', hint = format(
+        'A healthy job can share %s crashes with the job that causes them.',
+        _crashes_until_isolated());
+  end if;
+end
+$$;
 
 create or replace function _check_record(type text, fields jsonb, known text[], required text[])
 returns void
@@ -1445,6 +1647,48 @@ $$;
 
 comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
+create or replace function _clean_up_jobs(
+  outcome text,
+  items loose_end[],
+  linked_ids bigint[],
+  ids bigint[],
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  predecessors bigint[];
+begin
+  -- A job that ends without an ack may still have waited for its predecessor.
+  if outcome <> 'acked' and items is not null then
+    predecessors := array(
+      select case when e.dedup_key is not null
+        then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
+      from unnest(items) e);
+  end if;
+  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
+  if linked_ids is not null then
+    perform _delete_links(linked_ids);
+  end if;
+  -- This can wait for a producer, so it comes before any dedup row is locked.
+  if ids is not null then
+    perform _record_link_outcome(ids, outcome, results, errors);
+  end if;
+  if items is not null then
+    if num_nonnulls(variadic predecessors) > 0 then
+      perform _pass_to_predecessor(items[p.i], p.id, outcome = 'cancelled')
+      from unnest(predecessors) with ordinality p (id, i)
+      where p.id is not null;
+    end if;
+    perform _release_keys_and_slots(items, outcome = 'cancelled');
+  end if;
+end
+$$;
+
 comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
 
 comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
@@ -1535,6 +1779,124 @@ end
 $$;
 
 comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+
+create or replace function _crash_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
+    concat(format('job %s has crashed %s times in a row', c.job_id, c.crashes),
+      '; task "' || c.task || '"'),
+    _expired_lease_hint() || 'If so, this number keeps rising. '
+      || coalesce(
+        'The queue''s max_crashes dead-letters it at ' || _crash_limit(c.job_id)
+          || ' crashes in a row. ',
+        'Set the queue''s max_crashes to dead-letter such jobs, unless it is an outbox. ')
+      || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
+  from (
+    select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
+    from crashing_jobs() j
+  ) c
+  -- Up to four jobs share a third crash, and any of them can be its cause.
+  where c.place <= 4
+  order by c.queue, c.place;
+end
+$$;
+
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs that keep crashing.';
+
+create or replace function _crash_limit(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select (
+      select o.value::integer from queue_option o
+      where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+    from job j
+    -- Its producer has committed, so an outbox job is retried until it is delivered.
+    where j.id = job_id and not _is_outbox_job(j.max_attempts, j.headers));
+end
+$$;
+
+comment on function _crash_limit is 'Private: returns the max_crashes that applies to a job, or null if there is no limit.';
+
+create or replace function _death_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _now() - interval '24 hours';
+  usual constant queue := _reset_queue_settings(null, '{}');
+begin
+  return query
+  with exhausted as materialized (
+    select q.id as queue_id, q.name, j.id, j.attempt, _ended_by_lease(j.error) as ended_by_lease,
+      num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
+        and (q.max_attempts, q.retry_factor, q.retry_delay)
+          = (usual.max_attempts, usual.retry_factor, usual.retry_delay) as has_default_retries
+    from queue q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
+      from dead_job x
+      where x.queue_id = q.id and x.dead_at > since
+      order by x.dead_at desc
+      limit 100
+    ) j
+    where q.current and j.reason = 'max attempts exceeded'
+  )
+  -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
+  -- severity is lower than in _crash_findings.
+  (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
+    format('%s or more jobs have died of a crash in 24 hours, such as job %s',
+      count(*), max(e.id)),
+    _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
+      || _listing_hint(jsonb_build_object(
+        'queue', e.name, 'state', 'dead', 'ids', array_agg(e.id order by e.id)))
+  from exhausted e
+  where e.ended_by_lease = 'expiry' and e.attempt >= _crashes_until_isolated()
+  group by e.name
+  order by e.name)
+  union all
+  (select 'info', 'short retry window', format('queue "%s"', e.name),
+    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
+      count(*), max(e.id)),
+    format('If an outage caused the errors, set retry_for on the task or the queue. A job that '
+      'always fails or exceeds max_run_time then also gets more attempts. For one day, run: '
+      'select %I.alter_queue(%L, options => %L);', current_schema(), e.name,
+      jsonb_build_object('retry_for', '1 day') || case
+        when exists (
+          select from queue_option o where o.queue_id = e.queue_id and o.name = 'max_crashes'
+          offset 0)
+        then '{}'
+        -- A job whose leases expire must not run more often than before.
+        else jsonb_build_object('max_crashes', usual.max_attempts)
+      end)
+  from exhausted e
+  where e.has_default_retries and e.attempt = usual.max_attempts
+    -- A job that outlasts its lease does so in every attempt, and retry_for would add more.
+    and e.ended_by_lease is null
+  group by e.queue_id, e.name
+  order by e.name);
+end
+$$;
 
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
@@ -2266,6 +2628,88 @@ $$;
 
 comment on function _exported_schedules is 'Private: returns the schedules of the given queues, with their options.';
 
+create or replace function _fail_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out dead bigint[],
+  out cancelled bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+  has_keys boolean;
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    bool_or(x.dedup_key is not null)
+  into failed, failed_errors, dead, has_keys
+  from (
+    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if has_keys then
+    cancelled := _cancel_superseded(failed, failed_errors);
+    dead := _without_ids(dead, cancelled);
+  end if;
+  if dead is not null then
+    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
+      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
+  end if;
+end
+$$;
+
+comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+
+create or replace function _fatal_crash_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The row of crash_count does not yet count this attempt.
+  crashes constant integer := (
+    select c.crashes + 1
+    from crash_count c
+    where c.job_id = _fatal_crash_error.job_id and exists (
+      select from job j where j.id = c.job_id and _crash_count_applies(j, c.token, c.attempt)
+      offset 0));
+begin
+  if crashes is not null and crashes >= _crash_limit(job_id) then
+    return format('max_crashes reached: the job crashed %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+comment on function _fatal_crash_error is 'Private: returns the error of a job that reaches max_crashes if its current attempt is a crash, and otherwise null.';
+
 create or replace function _filter_sources(filter jsonb)
 returns text[]
 language sql
@@ -2278,6 +2722,78 @@ return case
     || case when filter -> 'state' ? 'dead' then array['dead_job'] end
     || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
 end;
+
+create or replace function _flag_linked(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alive constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for no key update);
+  -- The jobs that have a child or dependency. They are sorted, so that width_bucket can find an id
+  -- by binary search.
+  to_evaluate constant bigint[] := array(
+    select u.id
+    from unnest(alive) u (id)
+    where exists (
+      select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- Unlike a job that gains its first child, it has a child from an older transaction.
+      and not exists (
+        select
+        from (select j.id from job j
+          where j.id = u.id and j.children = 0 and j.lease_until is not null offset 0) j
+        cross join lateral (
+          select from link l
+          where l.job_id = j.id and l.child and age(l.xmin) > 0
+          order by l.job_id desc, -l.on_id desc
+          limit 1
+        ) l
+        offset 0)
+    order by u.id);
+  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
+begin
+  -- 1. Flag the live jobs. A job in to_evaluate gets a turn, which hides it from the plain claim,
+  -- and becomes unevaluated. A job without prerequisites counts as evaluated and keeps its position
+  -- in its group.
+  update job j
+  set linked = true,
+    turn = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)]
+      then coalesce(j.turn, _turn_queued()) else j.turn end,
+    children = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)] then null
+      else coalesce(j.children, 0) end
+  where j.id = any (alive)
+    -- Skip a row only if this transaction has written it and it is already flagged in that way.
+    -- Writing the others makes a deleter with an older snapshot fail instead of missing a link.
+    and (j.linked and _written_by_this_xact(j.xmin)
+      and (j.id is distinct from to_evaluate[width_bucket(j.id, to_evaluate)]
+        or j.turn is not null and j.children is null)) is not true;
+
+  -- 2. A job that has ended could not see the new links. If it failed, copy the outcome from its
+  -- tombstone (see table link). In either case, unpark its dependents.
+  if cardinality(gone) > 0 then
+    update link l
+    set (outcome, error) = (
+      select t.outcome, t.error from link t where t.job_id = _tombstone() and t.on_id = l.on_id)
+    where l.on_id = any (gone)
+      and l.on_id > 0
+      and l.job_id <> _tombstone()
+      and l.outcome is null
+      and not _is_predecessor_link(l.child, l.result)
+      and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
+    perform _unpark_dependents(gone);
+  end if;
+
+  -- 3. Park the jobs that now have an unfinished prerequisite.
+  perform _park_dependents(alive);
+end
+$$;
 
 create or replace function _follow_up_option_names()
 returns text[]
@@ -2370,6 +2886,30 @@ $$;
 
 comment on function _group_may_start is 'Private: returns whether a claim could lease a job of a group now.';
 
+create or replace function _group_stall(target queue, clock timestamptz)
+returns table (key text, jobs bigint, duration interval)
+language sql
+stable
+as $$
+  select (array_agg(g.key order by g.jobs desc, g.key collate "C"))[1],
+    sum(g.jobs)::bigint, clock - min(g.since)
+  from (
+    select min(o.value::integer) as max_backlog
+    from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
+  ) o
+  cross join _parked_groups(target, least(greatest(o.max_backlog, 1000), 100000), clock) g
+  having sum(g.jobs) > min(o.max_backlog)
+    or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
+$$;
+
+create or replace function _has_failed(j job)
+returns boolean
+language sql
+immutable
+return _has_started(j.token) and (j.attempt > 0 or j.last_error is not null);
+
+comment on function _has_failed is 'Private: returns whether a job without a lease has failed since it got its payload.';
+
 create or replace function _has_months(period interval)
 returns boolean
 language sql
@@ -2383,6 +2923,57 @@ returns boolean
 language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
+
+create or replace function _held_groups(target queue, clock timestamptz)
+returns table (key text, job_id bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '15 minutes';
+begin
+  -- Most queues have no group, which one probe shows.
+  if _is_paused(target.id, target.paused) or not exists (
+    select from job j
+    where _queue_of(j.lane_id) = target.id and j.group_key is not null
+      and j.turn = _turn_holds_slot())
+  then
+    return;
+  end if;
+  return query
+  select g.key collate "default", holder.id, clock - greatest(g.since, holder.failing_since)
+  from (select * from _parked_groups(target, 1000, clock) p where p.since < latest_start offset 0) g
+  cross join lateral (
+    select s.id,
+      case when s.last_error is null then null
+        -- A running job may have recovered from one or two failures, and simply take long.
+        when s.lease_until > clock and s.runs > _failure_threshold()
+          or (s.lease_until > clock) is not true and _substate(s.id, clock) = 'retrying'
+        then (
+          select min(f.failed_at)
+          from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
+      end as failing_since
+    from (
+      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      from job j
+      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
+        and j.turn = _turn_holds_slot()
+      limit 10
+    ) s
+    -- A job that is not failing comes first, because the group advances in its slot.
+    order by 2 desc nulls first
+    limit 1
+  ) holder
+  where holder.failing_since < latest_start;
+end
+$$;
+
+comment on function _held_groups is 'Private: returns the groups of a queue whose jobs have waited for 15 minutes while failing jobs held all their slots. job_id is the one that began to fail last.';
 
 create or replace function _history_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -2409,6 +3000,55 @@ begin
       format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
         'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
+end
+$$;
+
+create or replace function _import_keys()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  wanted record;
+  holder bigint;
+begin
+  for wanted in
+    select l.line, r.key, r.job_id as old_id,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live,
+      r.job_id in (
+        select j.id from import_line j
+        where j.type = 'job' and (j.fields ->> 'expires_at')::timestamptz <= clock) as expired,
+      _imported_id(r.job_id) as job_id, r.until,
+      (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
+      case when r.until is not null
+        then date_trunc('minute', greatest(r.until, clock)) + interval '2 min' end as sweep_at
+    from import_line l, jsonb_populate_record(null::dedup, l.fields) r
+    where l.type = 'dedup_key'
+    order by queue_id, r.key
+  loop
+    insert into dedup (queue_id, key, job_id, until, sweep_at)
+    values (wanted.queue_id, wanted.key, wanted.job_id, wanted.until, wanted.sweep_at)
+    on conflict do nothing;
+    continue when found;
+    update dedup d
+    set job_id = wanted.job_id
+    where d.queue_id = wanted.queue_id and d.key = wanted.key
+      and wanted.live and d.job_id = wanted.old_id and d.until = wanted.until
+      and not exists (select from job j where j.id = wanted.old_id);
+    continue when found;
+    holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
+    continue when holder is not null
+      and (wanted.expired or not wanted.live or wanted.until <= clock);
+    if holder is not null then
+      raise exception 'line %: job % already holds the dedup key', wanted.line, holder
+        using errcode = 'JQ004', hint = 'Import again when the key is free.';
+    end if;
+    update dedup d
+    set job_id = wanted.job_id, until = wanted.until, sweep_at = wanted.sweep_at
+    where d.queue_id = wanted.queue_id and d.key = wanted.key;
+  end loop;
 end
 $$;
 
@@ -2472,6 +3112,77 @@ end
 $$;
 
 comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that none fires.';
+
+create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane constant bigint := _lane_id(target.id, r.priority);
+  -- No watermark of the lane passes this time until the transaction ends.
+  clock constant timestamptz := _producer_clock(lane);
+  run_at constant timestamptz := _run_time(clock, r.delay, r.run_at);
+  job_id constant bigint := coalesce(taken_id, nextval('job_id_seq'));
+begin
+  -- Every queue has the lane of priority 0, but claims must learn that a lane contains groups.
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+
+  -- A setting that is null in the row comes from the version of the queue in `settings`.
+  -- `redrives` is 0 instead of null if the job has options in side tables.
+  insert into job (
+    id, lane_id, run_at, enqueued_at, settings, keep_done,
+    expires_at,
+    turn,
+    redrives,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    job_id, lane, run_at, clock, target.version, target.keep_done,
+    run_at + coalesce(r.expires_in, target.expires_in),
+    case when r.group_key is not null then _turn_queued()::smallint end,
+    _side_rows_flag(r.options),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+
+  -- Store what refers to the new row. Most jobs have none of this.
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0
+  then
+    -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
+    if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
+      perform _assign_request_key(target.id, r, job_id, clock);
+    end if;
+    if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
+      perform _link_request(array[job_id], r);
+    end if;
+    if _replaces(r.dedup_mode) then
+      perform _await_predecessor(job_id, lane);
+    end if;
+    if _has_initial_state(r.options) then
+      perform _set_initial_state(array[job_id], r.options);
+    end if;
+    if _has_side_options(r.options) then
+      perform _store_side_options(array[job_id], r.options);
+    end if;
+  end if;
+
+  -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
+  if not _no_idle_consumer(target.id) then
+    perform _notify_of_jobs(target.id,
+      can_start => run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
+    where _is_due_soon(run_at, clock);
+  end if;
+  return job_id;
+end
+$$;
 
 create or replace function _insert_restored_job(ended done_job)
 returns text
@@ -2584,6 +3295,172 @@ begin
 end
 $$;
 
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
+        '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
+
 create or replace function _is_maintained_by_others(queue_id bigint)
 returns boolean
 language plpgsql
@@ -2650,6 +3527,18 @@ immutable
 return (checked.paused and checked.last_error = _import_pause_note()) is true;
 
 comment on function _is_paused_by_import is 'Private: returns whether a schedule is paused only because it is an imported copy.';
+
+create or replace function _is_predecessor_link(child boolean, result jsonb)
+returns boolean
+language sql
+immutable
+return not child and result is not distinct from _predecessor_mark();
+
+comment on function _is_predecessor_link is 'Private: returns whether a row of link leads from a successor to its predecessor.';
+
+comment on function _is_stop_announced is 'Private: returns whether announce_stop or report_outage has exempted this lease.';
+
+comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
 
 create or replace function _job_option_names()
 returns text[]
@@ -2727,6 +3616,96 @@ begin
 end
 $$;
 
+comment on function _keeps_position is 'Private: returns whether a replacement keeps the position of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
+
+create or replace function _kept_by_replacement(
+  replaced job,
+  target queue,
+  r job_request,
+  clock timestamptz
+)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  same_lane constant boolean := replaced.lane_id = _lane_id(target.id, r.priority);
+  old_due constant timestamptz := coalesce(replaced.resume_at, replaced.run_at);
+  due timestamptz;
+  kept job;
+begin
+  kept.enqueued_at := clock;
+  if r.dedup_mode = 'debounce' then
+    -- dedup_max_wait counts from the first of the calls that no attempt has served.
+    if replaced.attempt = 0 then
+      kept.enqueued_at := replaced.enqueued_at;
+    end if;
+    due := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
+      case when same_lane then old_due end);
+  elsif _keeps_position(replaced, r, clock) then
+    -- The backoff belongs to the payload that has failed.
+    due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
+  else
+    due := _run_time(clock, r.delay, r.run_at);
+  end if;
+  kept.expires_at := greatest(due, clock) + coalesce(r.expires_in, target.expires_in);
+
+  kept.turn := case when r.group_key is not null then _turn_queued()::smallint end;
+  if replaced.turn <> _turn_queued() then
+    -- The job was parked or claimed, so the watermark may have passed its position. It needs a
+    -- later run_at, and keeps its position in the group in resume_at.
+    kept.run_at := greatest(due, clock);
+    if r.group_key is not null then
+      kept.resume_at := due;
+      kept.turn := _turn_unparked();
+    end if;
+  elsif replaced.run_at = 'infinity' then
+    -- A suspended job stays suspended.
+    kept.run_at := replaced.run_at;
+    kept.resume_at := due;
+  else
+    kept.run_at := due;
+  end if;
+
+  -- The token must not restart, or an earlier lease would become valid again.
+  kept.token := replaced.token;
+  -- A job that has started goes first in its group, which is right only at its old position.
+  if r.group_key is not null and (r.group_key, due) is distinct from (replaced.group_key, old_due)
+  then
+    kept.token := _set_started(replaced.token, false);
+  end if;
+
+  -- The earlier producer may be waiting for the result, so the job's own retention stays.
+  if replaced.keep_done > coalesce(target.keep_done, '0') then
+    kept.keep_done := nullif(
+      replaced.keep_done, (select q.keep_done from queue q where q.version = replaced.settings));
+  end if;
+  return kept;
+end
+$$;
+
+create or replace function _key_holders(key text, queue_ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select k.job_id
+    from unnest(coalesce(
+      nullif(queue_ids, '{}'), array(select q.id from queue q where q.current))) u (id)
+    cross join lateral _key_row(u.id, key) k
+    where (k.until <= _now()) is not true);
+end
+$$;
+
 create or replace function _known_options()
 returns table (name text, type text, applies_to text[], in_follow_up boolean)
 language sql
@@ -2758,6 +3737,53 @@ as $$
 $$;
 
 comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
+
+create or replace function _link_committed()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
+    || _pending_link_flags();
+begin
+  perform set_config(_setting_name('links'), '', true);
+  perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
+  return null;
+end
+$$;
+
+create or replace function _link_predecessor(job_id bigint, predecessor_id bigint, r job_request)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  own_row constant boolean := exists (
+    select from job j where j.id = predecessor_id and _written_by_this_xact(j.xmin));
+begin
+  -- _add_dependencies links a job that the request names, and on_dead then applies.
+  if predecessor_id = any (r.depends_on) then
+    return;
+  end if;
+  perform _defer_link_flag(predecessor_id) where not own_row;
+  insert into link (job_id, on_id, child, at_commit, result)
+  values (_link_predecessor.job_id, predecessor_id, false, not own_row, _predecessor_mark());
+  perform _flag_links_on_replica();
+end
+$$;
+
+comment on function _link_predecessor is 'Private: links the job of a request to the live job whose dedup key it has taken.';
 
 create or replace function _lock_recoverable_jobs(
   lane_id bigint,
@@ -2943,6 +3969,31 @@ returns boolean
 language sql
 stable
 return _next_maintenance_at(queue_id) < 0;
+
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  error constant text := _fatal_crash_error(job_id);
+begin
+  if error is null then
+    return null;
+  end if;
+  -- A lease is no crash if it ended at max_run_time, which has another error, or if its consumer
+  -- has exempted it.
+  return (
+    select error from job j
+    where j.id = job_id and _expiry_errors(array[job_id]) = array[_expiry_error()]
+      and not _is_stop_announced(j.id, j.token));
+end
+$$;
 
 create or replace function _max_maintenance_pause()
 returns double precision
@@ -3174,7 +4225,10 @@ begin
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_await_predecessor(bigint,bigint)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_cancel_if_queued(bigint)',
+    '_cancel_superseded(bigint[],text[])',
     '_check_period(text,interval)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
@@ -3185,6 +4239,7 @@ begin
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
+    '_crash_limit(bigint)',
     '_death_findings()',
     '_drop_queue(queue,boolean)',
     '_early_objects()',
@@ -3195,9 +4250,13 @@ begin
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
     '_exported_schedules(bigint[])',
+    '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_failed(job)',
     '_has_months(interval)',
+    '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
     '_import_pause_note()',
@@ -3209,11 +4268,13 @@ begin
     '_is_moving()',
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
+    '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
     '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
     '_latest_failures(bigint,integer)',
+    '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
@@ -3230,12 +4291,17 @@ begin
     '_open_write_budget()',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
+    '_parked_groups(queue,integer,timestamp with time zone)',
+    '_pass_to_predecessor(loose_end,bigint,boolean)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_predecessor_mark()',
+    '_predecessor_of(bigint,bigint,text)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
+    '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_discarded_jobs(bigint[])',
     '_recovery_cursor_id(bigint)',
@@ -3254,6 +4320,7 @@ begin
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
+    '_settle_crashes(bigint[],bigint[],text[],interval[])',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
@@ -3261,12 +4328,17 @@ begin
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
     '_try_advice_lock(bigint)',
+    '_undo_crash(crash_count)',
+    '_waits_for_job(bigint,bigint)',
+    '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
+    '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    'report_outage(bigint[],bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
@@ -3544,11 +4616,153 @@ begin
 end
 $$;
 
+create or replace function _parked_groups(target queue, n integer, clock timestamptz)
+returns table (key text, jobs bigint, since timestamptz)
+language sql
+stable
+as $$
+  select g.group_key, g.jobs, g.since
+  from (
+    select p.group_key, count(*) as jobs, min(p.resume_at) as since
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane((target).id) and _last_lane((target).id)
+    ) l
+    cross join lateral (
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', n) j
+      union
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id desc
+      limit 1000)
+    ) p
+    where p.turn = _turn_parked_group()
+    group by p.group_key
+  ) g
+  where case when (select * from _has_group_limits((target).id))
+    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    else true end
+$$;
+
+comment on function _parked_groups is 'Private: returns the groups of a queue in which jobs wait for a slot. since is when the first of these jobs was due.';
+
+create or replace function _pass_to_predecessor(
+  item loose_end,
+  predecessor_id bigint,
+  undone boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- The claim that evaluates the successor parks it again.
+  insert into link (job_id, on_id, child, result)
+  select l.job_id, predecessor_id, false, l.result
+  from link l
+  where l.on_id = item.job_id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+  on conflict do nothing;
+
+  update dedup d
+  set job_id = predecessor_id, until = null
+  where d.ctid = (
+    select k.ctid
+    from dedup k
+    where k.ctid = (select r.row_id from _key_row(item.queue_id, item.dedup_key) r)
+      and k.job_id = item.job_id
+      and (undone or k.until is null or k.until <= clock)
+    for update skip locked);
+end
+$$;
+
+comment on function _pass_to_predecessor is 'Private: passes the dedup key, or the successor, of a job that has ended before its predecessor to that predecessor, so that later requests still wait for it.';
+
+create or replace function _pending_cancellations(job_id bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := array[job_id];
+  member record;
+begin
+  for i in 1..100 loop
+    select array_agg(k.on_id) filter (where k.is_live) as unfinished,
+      count(*) <= 1000 and bool_or(
+        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+          and not _is_predecessor_link(k.child, k.result)
+      ) as will_cancel
+    into member
+    from job j
+    cross join lateral (
+      select l.on_id, l.child, l.outcome, l.result,
+        l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
+      from link l
+      where l.job_id = j.id
+      limit 1001
+    ) k
+    where j.id = ids[i] and j.lease_until is null and (j.run_at < 'infinity' or _is_parked(j.turn));
+    exit when member.will_cancel is not true;
+    ids := ids || array(select unnest(member.unfinished) except select unnest(ids));
+    if i = cardinality(ids) then
+      return ids;
+    end if;
+  end loop;
+  return null;
+end
+$$;
+
 create or replace function _pending_link_flags()
 returns bigint[]
 language sql
 stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+create or replace function _predecessor_mark()
+returns jsonb
+language sql
+immutable
+return '"predecessor"'::jsonb;
+
+comment on function _predecessor_mark is 'Private: returns the link.result of the link from a successor to its predecessor.';
+
+create or replace function _predecessor_of(job_id bigint, queue_id bigint, key text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select max(j.id)
+    from link l
+    cross join lateral (
+      select x.id, x.lane_id, x.dedup_key from job x where x.id = l.on_id offset 0) j
+    where l.job_id = _predecessor_of.job_id
+      and not l.child
+      and _queue_of(j.lane_id) = queue_id
+      and j.dedup_key = key collate "C");
+end
+$$;
+
+comment on function _predecessor_of is 'Private: returns the live job with the same dedup key for which a job waits, or null.';
 
 create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
 returns bigint
@@ -3656,6 +4870,36 @@ $$;
 
 comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
 
+create or replace function _recent_death_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'jobs are dying', format('queue "%s"', q.name),
+    format('the latest job died %s ago', date_trunc('second', clock - d.last_at)),
+    format('Fix the cause, then redrive the jobs. To count them by error, run: '
+      'select * from %I.count_dead_by_error(%L);', current_schema(), q.name)
+  from (
+    select c.queue, max(c.last_at) as last_at from death_count c
+    where c.last_at between clock - interval '10 minutes' and clock
+    group by c.queue
+  ) d
+  cross join lateral (select v.name from queue v where v.name = d.queue and v.current offset 0) q
+  order by q.name;
+end
+$$;
+
+comment on function _recent_death_findings is 'Private: returns doctor''s findings about queues whose jobs are dying now.';
+
 create or replace function _recheck_groups(queue_id bigint, keys text[])
 returns bigint
 language plpgsql
@@ -3690,6 +4934,8 @@ begin
   return _unpark_group_jobs(array(select _slot_item(target.id, k.key) from unnest(keys) k (key)));
 end
 $$;
+
+comment on function _record_crashes is 'Private: counts the current attempts of these jobs as crashes.';
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -3743,6 +4989,74 @@ begin
   end if;
 end
 $$;
+
+create or replace function _record_link_outcome(
+  ids bigint[],
+  outcome text,
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  any_affected boolean;
+begin
+  with recorded as (
+    update link l
+    set outcome = _record_link_outcome.outcome,
+      result = results[width_bucket(l.on_id, (select ids))],
+      error = left(errors[width_bucket(l.on_id, (select ids))], 8192)
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      -- For a dependency that has ended, a missing outcome means success. An ack therefore never
+      -- waits for a producer that is replacing a dependent.
+      and (l.child or _record_link_outcome.outcome <> 'acked')
+      and not _is_predecessor_link(l.child, l.result)
+    returning l.job_id
+  ), dependents as (
+    select n.job_id from recorded n
+    union all
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
+  )
+  select true into any_affected
+  from dependents w
+  cross join lateral (
+    select from job j
+    where j.id = w.job_id
+      -- A dependent that is parked on some other job is left alone.
+      and (j.waits_for = ids[width_bucket(j.waits_for, (select ids))]
+        or j.run_at < 'infinity' and j.lease_until is null)
+    offset 0
+  ) j
+  limit 1;
+  if any_affected then
+    perform _unpark_dependents(ids);
+  end if;
+
+  -- A producer that this transaction cannot see may depend on a failed job. The failure is then
+  -- also recorded in a tombstone, which _flag_linked reads when that producer commits. At READ
+  -- COMMITTED, a free link lock shows that there is no such producer.
+  if _record_link_outcome.outcome <> 'acked'
+    and not (_is_read_committed()
+      and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
+  then
+    insert into link (job_id, on_id, child, outcome, error)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
+    on conflict do nothing;
+  end if;
+end
+$$;
+
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired in a stop or an outage, and passes the count of crashes and the state as a suspect on to the next attempts.';
 
 create or replace function _recovery_cursor_id(lane_id bigint)
 returns bigint
@@ -3852,6 +5166,128 @@ begin
 end
 $$;
 
+create or replace function _release_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  any_max_held constant integer := _max_integer();
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if not exists (select from suspect s where s.job_id = any (job_ids)) then
+    return array[]::bigint[];
+  end if;
+  -- A concurrent claim under this label would make the count wrong. In that case `held` stays null,
+  -- and all suspects are released.
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _release_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _release_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    -- The later jobs of a group are released with its suspect, which preserves their order.
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _release_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  -- These leases reach no handler, so their release must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token) from unnest(ids, tokens) u (id, token);
+  -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
+  perform _set_suspect_threshold(
+    case when held is null or held >= max_held then any_max_held else held::integer end);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r
+    where r.outcome in ('released', 'cancelled'));
+end
+$$;
+
+create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
+  item loose_end;
+begin
+  if release(job_id, token, delay) not in ('released', 'cancelled') then
+    return 'lost';
+  end if;
+  update job j
+  set children = null, turn = coalesce(j.turn, _turn_queued())
+  where j.id = _release_to_wait.job_id and j.children = 0
+    and exists (select from link l where l.job_id = j.id and l.child offset 0);
+  select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
+  from job j
+  cross join lateral (
+    select * from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0) q
+  cross join lateral _group_limits(q, j.group_key, clock) l
+  where j.id = job_id and j.group_key is not null and l.slots > 1;
+  if found then
+    update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+    perform _unpark_group_jobs(array[item]);
+  end if;
+  return 'waiting';
+end
+$$;
+
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
 language plpgsql
@@ -3940,6 +5376,309 @@ begin
   end if;
   perform _move_legacy_history();
   perform _drop_legacy_tables();
+end
+$$;
+
+create or replace function _replace_job(replaced job, target queue, r job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  lane constant bigint := _lane_id(target.id, r.priority);
+  clock constant timestamptz := _producer_clock(lane);
+  kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  predecessor_id constant bigint := case when replaced.linked
+    then _predecessor_of(replaced.id, target.id, r.dedup_key) end;
+  timing text;
+begin
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  insert into job (
+    id, lane_id, settings, redrives,
+    run_at, resume_at, enqueued_at, expires_at, turn, token,
+    keep_done,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    replaced.id, lane, target.version, _side_rows_flag(r.options),
+    kept.run_at, kept.resume_at, kept.enqueued_at, kept.expires_at, kept.turn, kept.token,
+    coalesce(kept.keep_done, target.keep_done),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+  perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
+
+  -- A job that holds its group's slot while it is snoozed has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock)
+    and not _has_failed(replaced)
+  then
+    perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- _link_request has deleted the job's links, but a successor must go on waiting.
+  if predecessor_id is not null then
+    perform _link_predecessor(replaced.id, predecessor_id, r);
+    perform _await_predecessor(replaced.id, lane);
+  end if;
+  -- Other jobs of the old group were parked until the deleted row would end.
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if _has_initial_state(r.options) or _has_side_options(r.options) then
+    perform _set_initial_state(array[replaced.id], r.options);
+    perform _store_side_options(array[replaced.id], r.options);
+  end if;
+
+  -- _defer_replacement needs the number of calls that it could have deferred.
+  timing := _replacement_timing(r, target.keep_done);
+  if timing is not null then
+    perform _record_replacement(
+      replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
+  end if;
+  if not _no_idle_consumer(target.id) then
+    perform _notify_of_jobs(target.id,
+      can_start => kept.run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
+    where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
+  end if;
+  return replaced.id;
+end
+$$;
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  crashed bigint[];
+  stopped bigint[];
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop, or has reported an outage.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    lease_until = null,
+    worker = null,
+    turn = case
+      when j.turn is null then null
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+create or replace function _reserve_key(
+  queue_id bigint,
+  key text,
+  to_replace boolean,
+  windowed boolean
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waited boolean := false;
+  existing record;
+  held boolean;
+begin
+  loop
+    select * into existing from _key_row(queue_id, key);
+    if found and (
+      waited or not existing.touched or existing.job_id = _no_job()
+      or windowed and existing.until is not null)
+    then
+      if to_replace or existing.job_id = _no_job() then
+        perform from dedup d where d.ctid = existing.row_id and d.job_id = existing.job_id
+        for update;
+        continue when not found;
+        exit when existing.job_id = _no_job();
+      end if;
+      held := existing.until > _now();
+      if to_replace and held is not true then
+        -- After its window, a live job still becomes the predecessor of the new one.
+        held := exists (select from job j where j.id = existing.job_id);
+      elsif held is null then
+        held := _can_run(existing.job_id);
+      end if;
+      if held then
+        return existing.job_id;
+      end if;
+      update dedup d set job_id = _no_job()
+      where d.ctid = existing.row_id and d.job_id = existing.job_id;
+    else
+      insert into dedup (queue_id, key, job_id)
+      values (_reserve_key.queue_id, _reserve_key.key, _no_job())
+      on conflict do nothing;
+      waited := true;
+    end if;
+    exit when found;
+  end loop;
+  return null;
+end
+$$;
+
+create or replace function _resolve_key(
+  target queue,
+  dedup_key text,
+  replaces boolean,
+  windowed boolean,
+  out outcome text,
+  out holder bigint,
+  out replaced job
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
+  transferred boolean;
+begin
+  loop
+    holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
+    exit when holder is null;
+    -- Each window admits a job, so the job of an earlier window is neither kept nor replaced.
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))
+      or (replaces or frees_on_claim) and _window_has_ended(target.id, dedup_key))
+    then
+      if not replaces then
+        outcome := 'existing';
+        return;
+      end if;
+      replaced := _delete_for_replace(holder);
+      if replaced.id is not null then
+        outcome := 'replaced';
+        return;
+      end if;
+    end if;
+    transferred := _transfer_key(target.id, dedup_key, holder);
+    exit when transferred;
+    if transferred is null then
+      replaces := false;
+      frees_on_claim := false;
+    end if;
+  end loop;
+  outcome := 'inserted';
+end
+$$;
+
+create or replace function _retry_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  minutes constant integer := 15;
+begin
+  return query
+  with retrying as (
+    select j.id, _queue_of(j.lane_id) as queue_id,
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
+    from job j
+    where j.id = any (ids)
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      -- A job is not at fault if its lease expired in an announced stop or a reported outage.
+      and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
+        and _is_stop_announced(j.id, j.token))
+      -- CASE makes the cheap test run first.
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+  ), failing as (
+    select r.queue_id, count(*) filter (where r.keeps_failing) as jobs,
+      coalesce(min(r.id) filter (where r.keeps_failing), min(r.id)) as example
+    from retrying r
+    group by r.queue_id
+  )
+  select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
+    case when failing.jobs > 0
+      then format('%s or more jobs have failed %s or more times, such as job %s',
+        failing.jobs, _failure_threshold(), failing.example)
+      else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
+        recent.retried, minutes, failing.example)
+    end,
+    format('Fix the cause, then promote the jobs. To count them by error, run: '
+      'select * from %I.count_retrying_by_error(%L);',
+      current_schema(), jsonb_build_object('queue', q.name))
+  from failing
+  cross join lateral (
+    select v.name from queue v
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
+  where case
+    -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
+    -- failures that workers have reported therefore count too.
+    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed < 100 then failing.jobs >= 3
+    -- A busy queue usually has a few jobs that always fail.
+    else failing.jobs >= 20
+  end
+  order by q.name;
 end
 $$;
 
@@ -4932,6 +6671,40 @@ $$;
 
 comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
 
+create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  removed boolean;
+begin
+  if options ->> 'max_run_time' is not null then
+    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  end if;
+  if options['group_rate_limit'] = to_jsonb(unlimited()) then
+    options['group_rate_limit'] := 'null';
+  end if;
+  if options['max_crashes'] = to_jsonb(unlimited()) then
+    options['max_crashes'] := 'null';
+  elsif coalesce(options['max_crashes'] = 'null', 'max_crashes' = any (reset)) then
+    options['max_crashes'] := '6';
+  end if;
+  delete from queue_option o
+  where o.queue_id = _set_queue_options.queue_id
+    and coalesce(options -> o.name = 'null', o.name = any (reset));
+  removed := found;
+  insert into queue_option as o (queue_id, name, value)
+  select _set_queue_options.queue_id, e.key, e.value
+  from jsonb_each(options) e
+  where e.value <> 'null'
+  on conflict (queue_id, name) do update set value = excluded.value where o.value <> excluded.value;
+  return removed or found;
+end
+$$;
+
 create or replace function _setting_hint(setting text)
 returns text
 language plpgsql
@@ -4964,6 +6737,176 @@ begin
       || array_to_string(option_of, ' and ') || '.',
     'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
       || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
+end
+$$;
+
+create or replace function _settle_crashes(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  cancelled bigint[];
+begin
+  perform _lock_batch(job_ids, tokens);
+  select array_agg(c.id) filter (where c.limit_error is null) as retryable,
+    array_agg(c.id order by c.id) filter (where c.limit_error is not null) as exhausted,
+    array_agg(c.error order by c.id) filter (where c.limit_error is not null) as attempt_errors,
+    array_agg(concat_ws(E'\n', c.limit_error, c.error) order by c.id)
+      filter (where c.limit_error is not null) as final_errors,
+    array_agg(c.ordinal) filter (where c.limit_error is not null) as ended_items
+  into crashed
+  from (
+    select distinct on (u.id) u.id, u.error, u.ordinal, _fatal_crash_error(u.id) as limit_error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > _now()
+      -- _lock_batch tries only one token of an id that is repeated.
+      for update
+    ) valid
+    order by u.id, u.ordinal
+  ) c;
+
+  if crashed.exhausted is not null then
+    perform _record_errors(crashed.exhausted, crashed.attempt_errors);
+    cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
+    perform _dead_letter_jobs(
+      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+    from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
+    where u.id <> all (cancelled)
+    having count(*) > 0;
+  end if;
+  if crashed.retryable is not null then
+    perform _record_crashes(crashed.retryable);
+  end if;
+  return array(
+    select case
+      when (r.ordinal = any (crashed.ended_items)) is not true then r.outcome
+      when job_ids[r.ordinal] = any (cancelled) then 'cancelled'
+      else 'dead' end
+    from retry_many(job_ids, tokens, errors, delays) r);
+end
+$$;
+
+comment on function _settle_crashes is 'Private: retries jobs that have killed a process of their worker, or dead-letters them at max_crashes. It returns the outcomes in input order.';
+
+create or replace function _settle_mixed(
+  job_ids bigint[],
+  tokens bigint[],
+  actions text[],
+  results jsonb[],
+  errors text[],
+  delays interval[],
+  resent boolean[],
+  error_details jsonb[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  oversized bigint[];
+  sorted record;
+  batch record;
+  positions bigint[];
+  outcomes text[];
+begin
+  perform _check_settle_arrays(job_ids, tokens,
+    array[_array_bounds(actions), _array_bounds(results), _array_bounds(errors),
+      _array_bounds(delays), _array_bounds(resent), _array_bounds(error_details)],
+    '{actions,results,errors,delays,resent,error_details}');
+  -- A job whose result is too large is acked without it, because its work is done.
+  oversized := case when results is not null then _oversized_results(job_ids, results) end;
+
+  -- Each action locks its own jobs in id order, but two actions together could deadlock with
+  -- heartbeat_many. With several actions, all jobs are therefore locked first.
+  if (select count(distinct coalesce(a, 'ack')) from unnest(actions) a) > 1 then
+    select array_agg(u.id order by u.id, u.token) as ids,
+      array_agg(u.token order by u.id, u.token) as tokens
+    into sorted
+    from unnest(job_ids, tokens) u (id, token);
+    perform
+    from job j
+    where j.id = any (sorted.ids)
+      and j.token = sorted.tokens[width_bucket(j.id, sorted.ids)]
+      and j.lease_until > _now()
+    order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    for no key update;
+  end if;
+
+  -- Settle the jobs of each action as one batch.
+  for batch in
+    select coalesce(u.action, 'ack') as action, array_agg(u.ordinal) as positions,
+      array_agg(u.id) as ids, array_agg(u.token) as tokens,
+      array_agg(case when u.id <> all (oversized) then u.result end) as results,
+      array_agg(u.error) as errors, array_agg(u.delay) as delays
+    from unnest(job_ids, tokens, actions, results, errors, delays)
+      with ordinality u (id, token, action, result, error, delay, ordinal)
+    group by 1
+    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
+    order by 1 desc
+  loop
+    perform _check_choice('action', batch.action, '{ack,retry,crash,release,dead_letter}');
+    positions := positions || batch.positions;
+    outcomes := outcomes || case batch.action
+      when 'ack' then array(
+        select outcome
+        from ack_many(
+          batch.ids, batch.tokens, case when results is not null then batch.results end))
+      when 'retry' then array(
+        select outcome from retry_many(batch.ids, batch.tokens, batch.errors, batch.delays))
+      when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
+      when 'release' then array(
+        select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
+    end;
+  end loop;
+  outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+
+  -- Record what the batch functions have no argument for.
+  if 'unknown task' = any (errors) then
+    perform _record_unknown_task(u.id, u.token)
+    from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
+    where u.error = 'unknown task' and u.outcome = 'released';
+  end if;
+  if error_details is not null then
+    perform _add_error_details(u.id, u.details)
+    from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
+    where u.details is not null and u.outcome in ('retried', 'dead', 'cancelled');
+  end if;
+
+  -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
+  return array(
+    select case
+      when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
+      when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
+      -- The state of the job is consistent with the first call having committed.
+      when u.action = 'release' then 'released'
+      when u.action in ('retry', 'crash') then
+        coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
+      -- The job is still live, so the first call has not ended it.
+      when u.outcome = 'lost' then 'lost'
+      when u.action = 'dead_letter' then 'dead'
+      else 'acked'
+    end
+    from unnest(job_ids, actions, resent, outcomes) u (id, action, again, outcome));
 end
 $$;
 
@@ -5045,6 +6988,95 @@ begin
   return cardinality(skipped)::bigint;
 end
 $$;
+
+create or replace function _stall_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'backlog behind group', format('queue "%s"', q.name),
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
+    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
+      'or pause the group with pause_group and then cancel its jobs. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g
+  where q.current and not _is_paused(q.id, q.paused)
+  order by q.name;
+
+  return query
+  select 'warning', 'failing job holds group', format('queue "%s"', q.name),
+    concat(
+      format('job %s has held group "%s" for %s',
+        h.job_id, left(h.key, 200), date_trunc('second', h.duration)),
+      '; failing jobs hold ' || nullif(h.groups, 1) || ' or more groups'),
+    'The group waits until the job succeeds or dies. Fix the cause and promote the job, or end it '
+      'with dead_letter_job. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'ids', array[h.job_id]))
+  from queue q
+  cross join lateral (
+    select g.*, count(*) over () as groups from _held_groups(q, clock) g
+    order by g.duration desc, g.job_id
+    limit 1
+  ) h
+  where q.current
+  order by q.name;
+
+  return query
+  select 'warning', 'long-running job', format('queue "%s"', q.name),
+    concat(format('job %s has run for %s', r.ids[1], date_trunc('second', r.duration)),
+      ', and ' || nullif(cardinality(r.ids) - 1, 0) || ' more for too long',
+      '; task "' || nullif(r.task, '') || '"',
+      '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
+    'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
+      'later attempts. ' || _listing_hint(
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[1:100]))
+  from queue q, _long_running_jobs(q.id, clock) r
+  where q.current
+  order by q.name, r.task;
+
+  return query
+  select 'warning', 'failing jobs hold slots', format('queue "%s"', f.queue),
+    concat(
+      format('%s or more jobs have failed %s or more times, such as job %s; attempts take up to %s',
+        cardinality(f.ids), f.failures, f.ids[1], date_trunc('second', f.run_time)),
+      '; task "' || f.task || '"'),
+    'To free the slots, pause the queue, suspend the jobs when their attempts have ended, and '
+      'resume the queue. Resume the jobs after you have fixed the cause. '
+      || _listing_hint(jsonb_build_object('queue', f.queue, 'ids', f.ids[1:100]))
+  from (
+    select j.queue, j.task, array_agg(j.job_id order by j.job_id) as ids,
+      min(j.failures) as failures, max(j.run_time) as run_time
+    from _slowly_failing_jobs(clock) j
+    group by j.queue, j.task
+  ) f
+  order by f.queue collate "C", f.task;
+
+  return query
+  select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
+    format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
+      coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
+    'Finish or cancel that job, or give the schedule a longer interval. '
+      || _listing_hint(jsonb_strip_nulls(
+        jsonb_build_object('queue', s.queue, 'ids', j.ids)))
+  from _skipping_schedules(clock) s
+  left join lateral (
+    select x.id, array[x.id] as ids from job x where x.id = s.last_job_id offset 0
+  ) j on true
+  order by s.name;
+end
+$$;
+
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold groups or slots, and schedules that skip their ticks.';
 
 create or replace function _start_of_done(ended done_job)
 returns timestamptz
@@ -5230,6 +7262,72 @@ begin
 end
 $$;
 
+create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  watermark_id constant bigint := _key_cursor_id(queue_id);
+  start timestamptz;
+  first_remaining timestamptz;
+  due tid[];
+begin
+  -- 1. Lock the due keys. Starting at a watermark avoids the dead index entries that an old
+  -- snapshot retains. `whole` ignores the watermark, in case the clock was set back.
+  select k.head into start from _watermark(watermark_id) k;
+  if whole or start is null or start > clock then
+    start := '-infinity';
+  end if;
+  due := array(
+    select x.ctid from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  );
+  if cardinality(due) > 0 then
+    -- 2. Delete them, except those whose job is live. The update gives such a row a new ctid, so
+    -- the delete does not find it. `offset 0` keeps the lookup of each job by id.
+    update dedup d
+    set sweep_at = null
+    where d.ctid = any (due)
+      and exists (select from job j where j.id = d.job_id offset 0);
+    delete from dedup d where d.ctid = any (due);
+
+    -- 3. Advance the watermark, but not past a due key that was locked or beyond the limit.
+    select x.sweep_at into first_remaining
+    from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit 1;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      watermark_id, coalesce(first_remaining, clock), 0, coalesce(first_remaining, clock), 0,
+      clock, clock, false);
+    -- Watermarks are appended instead of updated, so the old ones must be deleted.
+    delete from mark k
+    where k.ctid = any (array(
+      select m.ctid
+      from mark m
+      where m.lane_id = watermark_id and m.made_at < clock - interval '10 seconds'
+      order by m.seq
+      limit 1000
+      for update skip locked
+    ));
+  end if;
+  return cardinality(due)::bigint;
+end
+$$;
+
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless its job is still live.';
+
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -5257,6 +7355,7 @@ declare
   locked record;
   failed bigint[];
   errors text[];
+  cancelled bigint[];
 begin
   -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
   -- later statements see all jobs before it.
@@ -5295,6 +7394,11 @@ begin
     failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
+    cancelled := _cancel_superseded(failed, errors);
+    if cancelled <> '{}' then
+      locked.retryable := _without_ids(locked.retryable, cancelled);
+      locked.exhausted := _without_ids(locked.exhausted, cancelled);
+    end if;
   end if;
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
@@ -5312,7 +7416,7 @@ begin
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
@@ -5378,11 +7482,198 @@ begin
 end
 $$;
 
+create or replace function _take_dedup_key(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_window constant boolean := _dedup_window(r.dedup_mode, r.dedup_for) is not null;
+  resolved record;
+begin
+  if _replaces(r.dedup_mode) then
+    -- If a trigger replaces one job again and again, only its last call needs to take effect.
+    job_id := _defer_replacement(target, r);
+    if job_id is not null then
+      outcome := 'replaced';
+      return;
+    end if;
+    -- _take_job_keys could not try this, because a deferred call may have needed the key first.
+    job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
+    if job_id is not null then
+      outcome := 'inserted';
+      return;
+    end if;
+  end if;
+
+  resolved := _resolve_key(target, r.dedup_key, _replaces(r.dedup_mode), has_window);
+  outcome := resolved.outcome;
+  if outcome = 'existing' then
+    job_id := resolved.holder;
+    -- The producer may be resubmitting a pipeline whose earlier job can no longer run.
+    if r.depends_on is not null then
+      perform _warn_of_failed_dependency(job_id);
+    end if;
+  elsif outcome = 'replaced' then
+    job_id := _replace_job(resolved.replaced, target, r);
+  else
+    job_id := _next_job_id();
+    -- A window begins at the job's enqueued_at, so _insert_new_job assigns such a key.
+    if not has_window then
+      perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
+    end if;
+    -- The holder could not be replaced, so the new job is its successor. Under a policy, `ignore`
+    -- can take a key from a live job too. A job cannot wait for a job that waits for its parent.
+    if resolved.holder is not null and _replaces(r.dedup_mode)
+      and (r.parent_id is null or not _waits_for_job(resolved.holder, r.parent_id))
+    then
+      perform _link_predecessor(job_id, resolved.holder, r);
+    end if;
+  end if;
+end
+$$;
+
 create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
 volatile
 return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));
+
+create or replace function _undo_crash(crash crash_count)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  remaining constant integer := crash.crashes - 1;
+begin
+  insert into stopped_attempt (job_id, number)
+  select e.job_id, e.number from job_error e where e.job_id = crash.job_id
+  order by e.number desc limit 1
+  on conflict do nothing;
+  if not found then
+    return;  -- The lease is already exempt, so the row counts only earlier crashes.
+  end if;
+
+  if remaining = 0 then
+    delete from crash_count c where c.job_id = crash.job_id and c.token = crash.token;
+    -- As in _record_reported_failures, but the job may have begun another attempt.
+    insert into suspect (job_id, attempt, max_held, since)
+    values (crash.job_id, crash.attempt, _max_integer(), _now())
+    on conflict (job_id) do update
+    set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
+    return;
+  end if;
+  update crash_count c set crashes = remaining
+  where c.job_id = crash.job_id and c.token = crash.token;
+  if remaining = 1 then
+    delete from suspect s where s.job_id = crash.job_id;
+  elsif remaining < _crashes_until_isolated() then
+    update suspect s set max_held = 4 where s.job_id = crash.job_id;
+  end if;
+end
+$$;
+
+comment on function _undo_crash is 'Private: gives a job the state that it would have if its latest expired lease had been exempt when it was recovered. `crash` is the row that counts that lease.';
+
+create or replace function _unpark_waiting_jobs(waiting bigint[], ended bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select j.id
+    from job j
+    where j.id = any (waiting) and j.waits_for = any (ended)
+    order by j.id
+    limit n
+    for no key update skip locked);
+  stamp timestamptz;
+  deferred_queues bigint[];
+  not_deferred bigint[] := waiting;
+begin
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      -- A successor keeps its position, so that its wait does not change the order of its group.
+      resume_at = case when j.dedup_key is not null and j.group_key is not null then (
+        select j.resume_at from link l
+        where l.job_id = j.id and -l.on_id = -j.waits_for
+          and _is_predecessor_link(l.child, l.result)) end,
+      turn = _turn_unparked(),
+      awaited = j.awaited or j.group_key is not null,
+      waits_for = null,
+      children = null
+    where j.id = any (ids);
+  end if;
+  if cardinality(ids) < cardinality(waiting) then
+    with dependent as materialized (
+      -- A function such as width_bucket would copy the whole array for each row.
+      select w.id, (w.position - 1) / _unpark_batch() as batch, j.lane_id, j.waits_for,
+        (j.waits_for = any (ended)) is true as is_deferred
+      from unnest(waiting) with ordinality w (id, position)
+      cross join lateral (select x.lane_id, x.waits_for from job x where x.id = w.id offset 0) j
+    ), deferred as (
+      insert into passed_over (queue_id, job_id, group_key)
+      select _queue_of(j.lane_id), j.waits_for, min(j.id)::text
+      from dependent j
+      where j.is_deferred
+      group by 1, 2, j.batch
+      returning queue_id
+    )
+    select array(select distinct d.queue_id from deferred d),
+      array(select j.id from dependent j where not j.is_deferred)
+    into deferred_queues, not_deferred;
+    perform _notify_if_idle(q.id) from unnest(deferred_queues) q (id) where cardinality(ids) = n;
+  end if;
+  perform _notify_job_queues(not_deferred);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+create or replace function _waits_for_job(job_id bigint, other_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive awaited (id) as (
+      select _waits_for_job.job_id
+      union
+      select l.on_id
+      from awaited a, lateral (
+        select x.on_id from link x where x.job_id = a.id and x.outcome is null offset 0) l
+    )
+    select from awaited a where a.id = other_id);
+end
+$$;
+
+comment on function _waits_for_job is 'Private: returns whether a job is other_id, or cannot end before that job has ended.';
 
 create or replace function _wake_groups(target queue, key text)
 returns void
@@ -5414,6 +7705,23 @@ begin
 end
 $$;
 
+create or replace function _window_has_ended(queue_id bigint, key text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _key_row(queue_id, key) k where k.until <= _now());
+end
+$$;
+
+comment on function _window_has_ended is 'Private: returns whether a dedup key has had a window that is no longer open.';
+
 create or replace function _with_letter_queues(queue_ids bigint[])
 returns bigint[]
 language plpgsql
@@ -5438,6 +7746,14 @@ end
 $$;
 
 comment on function _with_letter_queues is 'Private: returns the given queues and, recursively, every dead-letter queue that they have had.';
+
+create or replace function _without_ids(ids bigint[], removed bigint[])
+returns bigint[]
+language sql
+immutable
+return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
+
+comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
 
 create or replace function _write_limit_for(n integer, write_limit bigint)
 returns bigint
@@ -5649,6 +7965,51 @@ begin
 end
 $$;
 
+comment on function alter_queue is $comment$
+Changes the settings of a queue.
+
+Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
+defaults are those of `create_queue`.
+
+Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
+`dead_letter_queue`, `group_order`, `max_crashes`, `max_run_time` and the concurrency and rate
+limits also apply to existing jobs. The action `reconfigure` of `change_jobs` gives them the other
+current settings.
+
+Arguments:
+  queue: The name of the queue.
+  max_attempts: The maximum number of attempts of a job, including the first.
+  visibility_timeout: The duration of a lease.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  expires_in: How long after its run time an unfinished job expires.
+  keep_done: How long done and cancelled jobs are kept.
+  keep_dead: How long dead jobs are kept.
+  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
+    to this queue.
+  policy: The limit on jobs per dedup key.
+  max_running: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  group_limit: The maximum number of running jobs per group.
+  dead_group: What a dead job does to its group: `skip` or `block`.
+  notify: Whether idle consumers are notified of new jobs.
+  max_payload: The maximum size of a payload in bytes of JSON text.
+  reset: The names of settings and options to restore to their defaults.
+    `retry_for` stands for `max_attempts` and the five retry settings.
+  options: A JSON object with the options of `create_queue` to change. A JSON null restores an
+    option's default.
+
+Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
+  -- t
+$comment$;
+
 create or replace function announce_stop(job_ids bigint[], tokens bigint[])
 returns integer
 language plpgsql
@@ -5827,6 +8188,168 @@ begin
 end
 $$;
 
+comment on function crashing_jobs is $comment$
+Returns the live jobs that have crashed three or more times in a row, as `max_crashes` counts.
+
+`crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
+queue, with the most crashes first. A job with three crashes may only have shared its workers with
+the job that kills them.
+
+A job without a lease is omitted an hour after its last crash. The function examines the 10,000
+highest counts.
+
+Example:
+  select count(*) from pgq_sql.crashing_jobs();
+  -- 0
+$comment$;
+
+create or replace function create_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  given queue;
+  created queue;
+begin
+  perform _check_caller('create_queue');
+  perform _check_queue_name(queue);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, expires_in,
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
+  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
+    return false;
+  end if;
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  insert into queue overriding system value values (created.*)
+  on conflict (name) where current do nothing;
+  if not found then
+    return false;
+  end if;
+  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
+  insert into lane (id) values (_lane_id(created.id));
+  perform _set_queue_options(created.id, options, reset => _queue_option_names());
+  perform _notify_queue_change(created, dropped => false);
+  return true;
+end
+$$;
+
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them,
+    except `retry_for`.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
+    left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
+    to those of an outbox. A crash is an expired lease, or the action `crash` of `settle_and_claim`.
+    `announce_stop` and `report_outage` exempt a lease. Any other end of an attempt, such as at
+    `max_run_time`, or a redrive, resets the count. A healthy job can crash three times beside a
+    faulty one, and twice more for each further one. A queue without a limit has no row for this
+    option in `queue_options`.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+  retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
+    retry settings that the call does not give, and only those are stored. The delays add up to at
+    least this time at the lowest jitter. Unless the given settings prevent it, the first retry
+    comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
+    applies with a warning.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
+
 create or replace function dead_letter(job_id bigint, token bigint, error text default 'failed')
 returns text
 language plpgsql
@@ -5841,6 +8364,30 @@ begin
   return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
 end
 $$;
+
+comment on function dead_letter is $comment$
+Fails a job permanently, regardless of its remaining attempts.
+
+The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
+`dead`, or `lost` or `gone` as in `ack`. A job that has a successor (see `enqueue`) is cancelled
+instead, and the function returns `cancelled`.
+
+A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
+`schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
+`group_key`, `reason`, `error` and `dead_at`. The keys `options` and `restore_data` hold the job's
+settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter(job_id => 1, token => 1, error => 'no such address');
+  -- dead
+$comment$;
 
 create or replace function dead_letter_many(
   job_ids bigint[],
@@ -5864,6 +8411,9 @@ declare
   last integer;
   failed bigint[];
   last_errors text[];
+  has_keys boolean;
+  cancelled bigint[];
+  dead bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('dead_letter_many');
@@ -5886,10 +8436,12 @@ begin
   end if;
 
   -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into failed, last_errors
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
+    bool_or(x.dedup_key is not null)
+  into failed, last_errors, has_keys
   from (
-    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
+    select j.id, j.dedup_key,
+      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -5900,12 +8452,23 @@ begin
 
   -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
   perform _record_errors(failed, last_errors);
-  perform _dead_letter_jobs(failed, 'failed', last_errors);
+  dead := failed;
+  if has_keys then
+    cancelled := _cancel_superseded(failed, last_errors);
+    dead := coalesce(_without_ids(failed, cancelled), '{}');
+    last_errors := array(
+      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
+  end if;
+  perform _dead_letter_jobs(dead, 'failed', last_errors);
 
   -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
+    case
+      when _is_in_sorted(u.job_id, dead) then 'dead'
+      when u.job_id = any (cancelled) then 'cancelled'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -6066,6 +8629,81 @@ begin
 end
 $$;
 
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _job_findings();
+  return query select * from _recent_death_findings();
+  return query select * from _death_findings();
+  return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
+  return query select * from _stall_findings();
+  return query select * from _crash_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
+  return query select * from _history_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
+
+  return query select * from _function_findings();
+  return query select * from _installation_findings();
+  return query select * from _privilege_findings();
+  return query select * from _reader_findings();
+  return query select * from _storage_findings();
+  return query select * from _index_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
+end
+$$;
+
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
+
+It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
+failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
+storage, and the functions and privileges of the installation. It also reports transactions that the
+owner of the schema cannot see. Later versions may add findings.
+
+If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
+seconds.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
+
 create or replace function drop_queue(queue text, force boolean default false)
 returns bigint
 language plpgsql
@@ -6205,13 +8843,21 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. A running job is not replaced, nor is one that has children or
-  whose expired lease has not been swept. In those cases the new job is inserted and takes over the
-  key. The call warns if it deletes signals that the job has not received. A suspended job stays
-  suspended. Without `delay` or `run_at` the job keeps its run time, but a new priority makes it due
-  at once.
+* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+  A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
+  due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job is not replaced if it has a lease or children, or if its `dedup_for` window has ended. The new
+job is inserted as its successor: it takes over the key, and waits until its predecessor has ended
+in any way. A descendant of the predecessor does not wait. If the successor ends first, the key
+returns to the predecessor.
+
+If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
+successor. A predecessor is not cancelled if it has a parent, unfinished children or a job that
+names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
@@ -7436,6 +10082,24 @@ begin
 end
 $$;
 
+comment on function release is $comment$
+Puts a job back in its queue without using an attempt.
+
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`. A job
+that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  delay: How long from now the job is due. Null means at once.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.release(job_id => 1, token => 1, delay => '10 minutes');
+  -- released
+$comment$;
+
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -7458,6 +10122,8 @@ declare
   last integer;
   stamp timestamptz;
   done bigint[];
+  has_keys boolean;
+  cancelled bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('release_many');
@@ -7498,18 +10164,86 @@ begin
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.dedup_key
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
+  into done, has_keys
+  from updated u;
+  if has_keys then
+    cancelled := _cancel_superseded(done, null);
+  end if;
   perform _notify_job_queues(done);
 
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, done) then 'released'
-      else _lost_or_gone(u.job_id) end
+    case
+      when u.job_id = any (cancelled) then 'cancelled'
+      when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
+
+create or replace function report_outage(job_ids bigint[], tokens bigint[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lease record;
+  subject job;
+  crash crash_count;
+begin
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  for lease in
+    select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1, 2
+  loop
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    select * into subject from job j where j.id = lease.id and j.token >= lease.token
+    for no key update;
+    continue when not found;
+
+    select * into crash
+    from crash_count c
+    where c.job_id = lease.id and c.token >= lease.token
+      and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
+    if found then
+      perform _undo_crash(crash);
+      insert into stopping_lease values (crash.job_id, crash.token) on conflict do nothing;
+    elsif subject.lease_until <= _now() then
+      -- The lease has not been recovered yet.
+      insert into stopping_lease values (subject.id, subject.token) on conflict do nothing;
+    end if;
+  end loop;
+end
+$$;
+
+comment on function report_outage is $comment$
+Records that these leases have expired in an outage of the database, so that they are no crashes.
+
+Call it after reconnecting, for the leases that you have lost because their renewals failed. Each
+still uses an attempt, but does not count towards `max_crashes` or make the job a suspect. The job
+may have been recovered or claimed again in the meantime.
+
+The function ignores valid leases and jobs that have ended. That includes a job which the recovery
+has dead-lettered, because it was one crash short of `max_crashes`. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.report_outage(job_ids => '{1}', tokens => '{1}');
+$comment$;
 
 create or replace function report_worker(
   worker text,
@@ -7814,6 +10548,36 @@ begin
 end
 $$;
 
+comment on function restore_job is $comment$
+Returns a cancelled job from `done_jobs` to its queue.
+
+A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+
+The job has the same id, settings and dedup key, and no attempts used. The function returns
+`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
+dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
+
+The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
+joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
+tree, restore the parent, then its children, and then resume the parent.
+
+The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
+external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
+and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
+
+Arguments:
+  job_id: The cancelled job.
+
+Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  select pgq_sql.restore_job(job_id => 2);
+  -- restored
+$comment$;
+
 create or replace function resume_schedule(name text)
 returns boolean
 language plpgsql
@@ -7859,6 +10623,27 @@ begin
   );
 end
 $$;
+
+comment on function retry is $comment$
+Schedules another attempt of a failed job.
+
+Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
+with the reason `max attempts exceeded`, and the function returns `dead`. A job that has a successor
+(see `enqueue`) is cancelled instead, and the function returns `cancelled`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
+    error.
+  delay: How long from now the next attempt is due. Null selects the job's backoff.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  -- retried
+$comment$;
 
 create or replace function retry_many(
   job_ids bigint[],
@@ -7906,15 +10691,9 @@ begin
     return;
   end if;
 
-  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
-  -- could deadlock with heartbeat_many.
-  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Dead-letter the jobs that have used their last attempt.
-  if failed.exhausted_ids is not null then
-    perform _dead_letter_jobs(
-      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
-  end if;
+  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
+  -- stage locked its own jobs, it could deadlock with heartbeat_many.
+  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
 
   -- Schedule the jobs that remain, and notify idle consumers.
   retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
@@ -7925,7 +10704,8 @@ begin
   select u.ordinal, u.job_id,
     case
       when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.exhausted_ids) then 'dead'
+      when u.job_id = any (failed.dead) then 'dead'
+      when u.job_id = any (failed.cancelled) then 'cancelled'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -8435,6 +11215,82 @@ begin
 end
 $$;
 
+comment on function settle_and_claim is $comment$
+Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
+
+The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
+`ordinal` in `job_ids`. The outcome is what the action's function, such as `ack`, would return. It
+is `acked without result` if the job's result was too large to store. The claimed jobs follow. They
+have the outcome `claimed`, the `ordinal` of their element of `queues`, and the columns of `claim`.
+
+`tokens`, `actions`, `results`, `errors`, `delays`, `resent`, `error_details` and `keep_dones` have
+one element for each job in `job_ids`. `limits` and `by_group` have one for each element of
+`queues`.
+
+One call takes a limited number of locks and does a limited amount of maintenance, for all its
+queues together. It can therefore claim nothing although a job is ready. After such a call, sleep
+only for the time that `claim_delay_ms` returns.
+
+The option `next_claim` replaces the call of `claim_delay_ms`. The result then ends with a row for
+each queue that `queues` lists by name. That row has `queue`, `observed_at`, the queue's first
+position in `queues` as `ordinal`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
+* `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
+  off.
+* `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
+  Otherwise `run_at` is null. In that case, claim again at once if you got all the jobs that you
+  asked for, and after 50 ms if you did not.
+* `again`: the claim stopped early, because one call does a limited amount of work. Claim again at
+  once.
+
+Arguments:
+  queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
+    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
+    rolls back the settlements. A pattern that matches no queue is not an error.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
+  job_ids: The jobs to settle. Null settles none.
+  tokens: The token of each job's lease.
+  actions: `ack`, `retry`, `release`, `dead_letter` or `crash`. Null means `ack`. `crash` is a
+    `retry` that counts towards `max_crashes`, for a job whose child process has died.
+  results: The result of each ack.
+  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
+    `doctor` reports the job until its next claim.
+  delays: The delay of each `retry` or `release`.
+  resent: True for a job whose settlement is repeated because the response was lost. If the first
+    call appears to have settled the job, the outcome is the same as if this call had settled it.
+  limits: The maximum number of jobs from each element of `queues`. Null means no limit.
+  by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
+  max_bytes: An approximate limit on the total size of the claimed payloads and headers. The job
+    that exceeds it is the last one claimed. With `limits`, it applies separately to each element of
+    `queues`. Null means no limit.
+  visibility_timeout: The length of the new leases, as in `claim`.
+  error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+    A larger value becomes `{"omitted_bytes": N}`.
+  keep_dones: How long each acked job is kept, as in `ack_and_keep`.
+  options: A JSON object.
+
+Options:
+  next_claim: If true, also returns when to claim again.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
+    away while another transaction that has enqueued to the queue is open, unless the queue is
+    paused. The commit of that transaction may send no notification. The option has no effect
+    without `next_claim`.
+  defer_maintenance: If true, only the session's first claim from a queue in each second runs
+    maintenance. That claim recovers leases and fires schedules. Use the option after a
+    notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
+    runs again, each claim would have to scan past the jobs that have finished in that second.
+
+Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
+
+Example:
+  select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
+    queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
+  -- {acked,claimed} | {1,2}
+$comment$;
+
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
 language plpgsql
@@ -8523,6 +11379,67 @@ begin
   end loop;
 end
 $$;
+
+create or replace function stall_metrics()
+returns table (queue text, kind text, duration interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  with skipping as materialized (
+    select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  ), failing as materialized (
+    select f.queue, max(f.duration) as duration from _slowly_failing_jobs(clock) f group by f.queue
+  )
+  select q.name collate "default", k.kind, coalesce(k.duration, '0')
+  from queue q
+  left join skipping s on s.queue = q.name collate "C"
+  left join failing f on f.queue = q.name collate "C"
+  cross join lateral (
+    values
+      ('failing', f.duration),
+      ('group', greatest(
+        (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
+        (select max(h.duration) from _held_groups(q, clock) h))),
+      ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
+      ('schedule', s.duration),
+      ('unknown_task', (
+        select clock - min(j.enqueued_at)
+        from _queue_lanes(q.id, clock) l
+        cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+        cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+        where j.lease_until is null and j.headers ? 'task'
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
+  ) k (kind, duration)
+  where q.current
+  order by q.name, k.kind;
+end
+$$;
+
+comment on function stall_metrics is $comment$
+Returns how long each kind of stall has lasted in each queue, for a metrics exporter.
+
+Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
+
+* `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
+* `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
+* `running`: `long-running job`. The longest time for which such a job has run.
+* `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
+* `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
+
+Example:
+  select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
+  -- 00:00:00
+$comment$;
 
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
@@ -8657,6 +11574,17 @@ begin
   where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
 end
 $$;
+
+comment on function unlimited is $comment$
+Returns 1000000000, which stands for no limit.
+
+Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
+`set_group_limits`.
+
+Example:
+  select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
+  -- t
+$comment$;
 
 create or replace function wait_advice()
 returns table (poll_ms integer, valid_ms integer)
@@ -8871,6 +11799,41 @@ begin
 end
 $$;
 
+comment on function wait_for is $comment$
+Returns a signal of a running job, or releases the job until the signal arrives.
+
+`outcome` is one of these:
+
+* `signalled`: `value` is the signal's value. Each signal ends one wait.
+* `timed out`: the deadline has passed.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again at the signal or the deadline, unless it has a successor (see `enqueue`).
+* `lost` or `gone`, as in `ack`.
+
+After `signalled` or `timed out`, every later call with this name returns the same. A wait that has
+begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
+`wait_for_any`.
+
+A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
+group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  timeout: How long from now the wait times out. Null means no deadline.
+  signal: The name of the signal to wait for. Null means the name of the wait.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select outcome
+  from pgq_sql.wait_for(job_id => 1, token => 1, name => 'approved', timeout => '3 days');
+  -- waiting
+  select pgq_sql.signal(job_id => 1, name => 'approved');
+  -- delivered
+$comment$;
+
 create or replace function wait_for_any(
   job_id bigint,
   token bigint,
@@ -9043,6 +12006,8 @@ comment on function _prepare_claim is null;
 
 comment on function _ready_jobs_go_first is null;
 
+comment on function _record_failed_attempts is null;
+
 comment on function _record_unfinished_maintenance is null;
 
 comment on function _reserve_writes is null;
@@ -9100,6 +12065,8 @@ drop function _pause_sweeps;
 drop function _prepare_claim;
 
 drop function _ready_jobs_go_first;
+
+drop function _record_failed_attempts;
 
 drop function _record_unfinished_maintenance;
 

@@ -1,7 +1,7 @@
 -- _settle_crashes: retries jobs that have killed a process of their worker, or dead-letters them at
 -- max_crashes. It returns the outcomes in input order.
 --
--- Locks:  as _lock_batch, _record_crashes, _dead_letter_jobs and retry_many.
+-- Locks:  as _lock_batch, _record_crashes, _cancel_superseded, _dead_letter_jobs and retry_many.
 -- Raises: as retry_many.
 -- Notes:  The worker's other jobs have survived, so these do not become suspects.
 create or replace function _settle_crashes(
@@ -21,6 +21,7 @@ set jit = off
 as $$
 declare
   crashed record;
+  cancelled bigint[];
 begin
   perform _lock_batch(job_ids, tokens);
   select array_agg(c.id) filter (where c.limit_error is null) as retryable,
@@ -28,7 +29,7 @@ begin
     array_agg(c.error order by c.id) filter (where c.limit_error is not null) as attempt_errors,
     array_agg(concat_ws(E'\n', c.limit_error, c.error) order by c.id)
       filter (where c.limit_error is not null) as final_errors,
-    array_agg(c.ordinal) filter (where c.limit_error is not null) as dead_items
+    array_agg(c.ordinal) filter (where c.limit_error is not null) as ended_items
   into crashed
   from (
     select distinct on (u.id) u.id, u.error, u.ordinal, _fatal_crash_error(u.id) as limit_error
@@ -43,13 +44,21 @@ begin
 
   if crashed.exhausted is not null then
     perform _record_errors(crashed.exhausted, crashed.attempt_errors);
-    perform _dead_letter_jobs(crashed.exhausted, 'max attempts exceeded', crashed.final_errors);
+    cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
+    perform _dead_letter_jobs(
+      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+    from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
+    where u.id <> all (cancelled)
+    having count(*) > 0;
   end if;
   if crashed.retryable is not null then
     perform _record_crashes(crashed.retryable);
   end if;
   return array(
-    select case when r.ordinal = any (crashed.dead_items) then 'dead' else r.outcome end
+    select case
+      when (r.ordinal = any (crashed.ended_items)) is not true then r.outcome
+      when job_ids[r.ordinal] = any (cancelled) then 'cancelled'
+      else 'dead' end
     from retry_many(job_ids, tokens, errors, delays) r);
 end
 $$;
