@@ -8,7 +8,6 @@ from pgq_sql.tasks import Tasks, current_job
 
 client = Client()  # connects to PGQ_DSN
 tasks = Tasks(client)
-tasks.queue("fulfilment", retry_for=timedelta(days=1), max_crashes=6, keep_done=timedelta(days=7))
 
 
 def charge(order_id: int) -> str:

@@ -34,14 +34,8 @@ if django.VERSION < (6,):
 
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend", "OPTIONS": {"RETRY": True}}}
 
-recommended = {"retry_for": timedelta(days=1), "max_crashes": 6, "keep_done": timedelta(days=7)}
-PGQ = {
-    "QUEUES": {
-        "receipts": recommended,
-        # A task of django.tasks has no timeout, so its queue has a limit.
-        "default": {**recommended, "max_run_time": timedelta(minutes=5)},
-    }
-}
+# A task of django.tasks has no timeout, so its queue has a limit.
+PGQ = {"QUEUES": {"default": {"max_run_time": timedelta(minutes=5)}}}
 
 # The remaining settings are those that the admin and its login page need.
 MIDDLEWARE = [

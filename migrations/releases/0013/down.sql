@@ -3,8 +3,14 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {mark, share row exclusive}, {throttle, comment}, {group_throttle, comment}}');
+    {mark, share row exclusive}, {throttle, comment}, {group_throttle, comment},
+    {queue, share row exclusive}, {given_retry_limit, comment}}');
 end $$;
+
+-- Release 0012 takes any other limit as given.
+delete from given_retry_limit g
+using queue q
+where q.version = g.version and q.retry_max_delay <> '5 min' and not _is_subscriber();
 
 -- Release 0012 would never delete the recovery cursors, which have the lowest ids.
 delete from mark where lane_id < -(2 ^ 62)::bigint;

@@ -6,7 +6,7 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_job_legacy, exclusive}, {mark, comment}, {throttle, comment},
-    {group_throttle, comment}}');
+    {group_throttle, comment}, {queue, share row exclusive}, {given_retry_limit, comment}}');
 end $$;
 
 create or replace function _link_committed()
@@ -102,5 +102,44 @@ begin
     current_setting('pgq_install.warnings')::text[],
     format('the upgrade has paused these schedules, because an UPDATE of their column paused had '
       'not taken effect: "%s". Call resume_schedule for those that should run',
+      array_to_string(names, '", "')))::text, true);
+end $$;
+
+-- Earlier releases recorded a given retry_max_delay only if it equalled their default.
+insert into given_retry_limit
+select q.version from queue q where q.retry_max_delay <> '5 min' and not _is_subscriber()
+on conflict do nothing;
+
+-- A queue with the former default retries gets the new ones in a new version, so its jobs keep
+-- theirs. An expired lease is retried at once, so more attempts also need a crash limit.
+do $$
+declare
+  names text[] := '{}';
+  settings queue;
+begin
+  for settings in
+    select * from queue q
+    where q.current and not _is_subscriber()
+      and (q.max_attempts, q.retry_backoff, q.retry_factor, q.retry_delay, q.retry_max_delay,
+        q.retry_jitter) = (5, 'exponential', 2, '500 ms', '5 min', '[0.8,1.2]')
+    order by q.name
+  loop
+    update queue q set current = false where q.version = settings.version;
+    settings.version := nextval(pg_get_serial_sequence('queue', 'version'));
+    settings.created_at := _now();
+    settings.max_attempts := 25;
+    settings.retry_max_delay := '3 hours';
+    insert into queue overriding system value values (settings.*);
+    insert into queue_option values (settings.id, 'max_crashes', '6') on conflict do nothing;
+    names := names || settings.name;
+  end loop;
+  if names = '{}' then
+    return;
+  end if;
+  perform set_config('pgq_install.warnings', array_append(
+    current_setting('pgq_install.warnings')::text[],
+    format('these queues had the former default of 5 attempts, and now give new jobs 25 attempts '
+      'in more than a day: "%s". Those without max_crashes now have a limit of 6. To restore the '
+      'retries, call alter_queue with max_attempts => 5 and retry_max_delay => ''5 min''',
       array_to_string(names, '", "')))::text, true);
 end $$;

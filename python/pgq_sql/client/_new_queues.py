@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
@@ -48,9 +47,7 @@ def with_create_hint(hint: str = CREATE_HINT) -> Iterator[None]:
         raise QueueNotFound(str(error), detail=error.detail, hint=hint) from error.__cause__
 
 
-def creation_order(
-    queues: Iterable[str], settings: QueueSettings, defaults: Mapping[str, Any]
-) -> dict[str, dict[str, Any]]:
+def creation_order(queues: Iterable[str], settings: QueueSettings) -> dict[str, dict[str, Any]]:
     """Return the arguments of `create_queue` for the queues, each after its dead-letter queue."""
     order: TopologicalSorter[str] = TopologicalSorter()
     for name in sorted({*queues, *settings}):
@@ -58,22 +55,10 @@ def creation_order(
         if dead_letter_queue := settings.get(name, {}).get("dead_letter_queue"):
             order.add(name, dead_letter_queue)
     try:
-        return {name: _merged(defaults, settings.get(name, {})) for name in order.static_order()}
+        return {name: dict(settings.get(name, {})) for name in order.static_order()}
     except CycleError as error:
         cycle = ", ".join(error.args[1][1:])
         raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
-
-
-def _merged(defaults: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    options = given.get("options")
-    if given.get("retry_for") or (isinstance(options, Mapping) and options.get("retry_for")):
-        return dict(given)  # the defaults are retry settings, which retry_for chooses
-    merged = {**defaults, **given}
-    # As in SQL, a default limit does not shorten the delay.
-    delay, limit = given.get("retry_delay"), defaults.get("retry_max_delay")
-    if isinstance(delay, timedelta) and limit is not None and "retry_max_delay" not in given:
-        merged["retry_max_delay"] = max(delay, limit)
-    return merged
 
 
 def may_not_create(queue: str) -> NotAllowed:

@@ -203,7 +203,7 @@ def _queue_faults(queues: Any) -> Iterator[str]:
                 yield f"{where}: {error}"
     try:
         with suppress(TypeError):  # a dead_letter_queue of the wrong type is reported above
-            creation_order((), queues, {})
+            creation_order((), queues)
     except PgqError as error:
         yield f'PGQ["QUEUES"]: {error}'
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Protocol
 
 from django.apps import apps
@@ -37,17 +36,10 @@ class DjangoTasks(Tasks):
     """Tasks that run in a `Worker` by default, because the ORM is synchronous."""
 
     _backends: Backends | None = None
-    # The last attempt begins about 10 hours after the first.
-    _queue_defaults: Mapping[str, Any] = {
-        "max_attempts": 20,
-        "retry_delay": timedelta(seconds=5),
-        "retry_max_delay": timedelta(hours=1),
-    }
     _prepare = (
         "write task.prepare(...), or pgq_sql.django.backend.prepare(task, ...) for a Django task"
     )
     _set_lifespan = 'Set PGQ["LIFESPAN"] to its dotted path.'
-    _program = "python manage.py pgq"
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")

@@ -106,12 +106,9 @@ class Tasks(_Registry[S]):
     10 seconds to end it, and does not end it if the child is killed or is still starting.
     """
 
-    _queue_defaults: Mapping[str, Any] = {}
-    """Replaces the server's defaults for the queues that these tasks and their workers create."""
     _prepare = "write task.prepare(...)"
     """Says how to make the call that `schedule` requires."""
     _set_lifespan = "Pass lifespan= to Tasks."
-    _program = "pgq"
 
     def __init__(
         self,
@@ -415,7 +412,7 @@ class Tasks(_Registry[S]):
         return dict(self._queue_settings)
 
     def _creation_order(self) -> dict[str, dict[str, Any]]:
-        return creation_order(self.queues, self._declared_settings(), self._queue_defaults)
+        return creation_order(self.queues, self._declared_settings())
 
     def _uses(self, client: Client | AsyncClient) -> bool:
         return client in self._clients._given
@@ -440,10 +437,8 @@ class Tasks(_Registry[S]):
             None if named else self.queues,
             list(self._schedules),
             self._declared_settings(),
-            self._queue_defaults,
             {name: failure_options(task._defaults) for name, task in self._tasks.items()},
             has_chosen_queues=queues is not None,
-            program=self._program,
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

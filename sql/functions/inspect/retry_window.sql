@@ -63,5 +63,5 @@ Errors: JQ001, 22023.
 
 Example:
   select shortest, mean, longest from pgq_sql.retry_window('emails');
-  -- 00:00:06 | 00:00:07.5 | 00:00:09
+  -- 25:14:26.8 | 31:33:03.5 | 37:51:40.2
 $comment$;

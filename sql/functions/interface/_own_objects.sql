@@ -59,6 +59,7 @@ begin
     '_index_history(regclass)',
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_frequent(schedule,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',

@@ -11,12 +11,12 @@ set search_path from current
 as $$
 declare
   defaults constant jsonb := '{
-    "max_attempts": 5,
+    "max_attempts": 25,
     "visibility_timeout": "30 s",
     "retry_backoff": "exponential",
     "retry_factor": 2,
     "retry_delay": "500 ms",
-    "retry_max_delay": "5 min",
+    "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
     "keep_done": null,

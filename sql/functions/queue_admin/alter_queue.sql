@@ -69,8 +69,8 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := coalesce(retry_max_delay = '5 min',
-    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
+  limit_is_given := retry_max_delay is not null
+    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);

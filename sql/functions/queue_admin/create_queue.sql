@@ -75,7 +75,7 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  insert into given_retry_limit select created.version where retry_max_delay is not null;
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
@@ -94,14 +94,14 @@ Arguments:
   queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
     with `pgq.`.
   max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
-    5.
+    25. With the default delays, a failing job is then retried for more than a day.
   visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
   retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
+    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.

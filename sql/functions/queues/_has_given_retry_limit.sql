@@ -1,5 +1,5 @@
 -- _has_given_retry_limit: returns whether the retry_max_delay of a version of queue settings was
--- given as 5 minutes, which is also the default.
+-- given, and so is not a default.
 --
 -- Locks:  none.
 -- Raises: nothing.

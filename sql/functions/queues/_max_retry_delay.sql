@@ -14,5 +14,5 @@ language sql
 stable
 return coalesce(own_max_delay, case
   when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
+    and not _has_given_retry_limit(settings.version)
   then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);

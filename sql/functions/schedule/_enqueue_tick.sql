@@ -18,9 +18,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  job_options constant jsonb := (
-    select o.options from schedule_option o where o.schedule = due.name);
+  frequent_attempts constant integer := 5;
+  job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
+  target queue;
 begin
+  -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
+  -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
+  if _is_frequent(due, tick) then
+    target := _find_queue(due.queue);
+    if due.max_attempts is null and target.max_attempts > frequent_attempts then
+      due.max_attempts := frequent_attempts;
+    end if;
+    if target.keep_dead >= _longest_duration() then
+      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+    end if;
+  end if;
   select e.job_id, e.outcome into job_id, outcome
   from enqueue(
     due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,

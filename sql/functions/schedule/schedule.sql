@@ -166,6 +166,10 @@ omitted arguments return to their defaults, and a pause is kept, except that of 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
 
+A schedule is *frequent* at a tick if the next tick is less than an hour later, and `misfire` is not
+`all`. That tick's job has at most 5 attempts, unless the schedule sets `max_attempts` or
+`retry_for`. If the queue keeps dead jobs forever, the job's `keep_dead` defaults to 14 days.
+
 Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
 whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
 

@@ -57,7 +57,9 @@ begin
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
       then nullif(_pause_end(q.id), 'infinity') end,
-    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+    -- The field is omitted if it has the value that _import_queues assumes.
+    'retry_limit_given',
+      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 

@@ -75,8 +75,9 @@ begin
   insert into given_retry_limit
   select _imported_id((l.fields ->> 'version')::bigint, 'settings')
   from import_line l
-  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
-    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
+  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
+  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
+    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)

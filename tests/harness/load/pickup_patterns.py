@@ -158,7 +158,9 @@ def soak_jobs(run):
         stay_open = partial(time.sleep, rng.uniform(2.5, 5))
         run.enqueue(conn, soak_app.QUEUE, Series.LATE_IN_SOAK, payloads(rng, 2), stay_open)
 
-    run.client.create_queue(soak_app.QUEUE, visibility_timeout=soak.LEASE / soak.CLOCK_SPEED)
+    # Failing jobs must die during the run.
+    lease = soak.LEASE / soak.CLOCK_SPEED
+    run.client.create_queue(soak_app.QUEUE, max_attempts=5, visibility_timeout=lease)
     for _ in soak.PERMANENT_WORKERS:
         run.start_worker(soak_app.QUEUE, handle)
     return [produce, produce_late, produce_late, produce_late]

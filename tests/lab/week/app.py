@@ -184,8 +184,7 @@ if version := release["receipt"]:
     send_receipt = tasks.task("send_receipt", **release["task"])(function)
 
 for name in release["schedules"]:
-    attempts = release["schedule_attempts"]
-    call = (work.using(max_attempts=attempts) if attempts else work).prepare(name)
+    call = work.prepare(name)
     tasks.schedule(call, every=timedelta(seconds=1), name=name, overlap=release["overlap"])
 
 if Path("imports_hang").exists():

@@ -13,15 +13,14 @@ AHEAD = "schedule ahead of the clock"
 
 
 def troubled_schedule(kind, stage):
-    def has_failed_five_times():
-        # A retry would delay the schedule after the outage, even if it were the only job.
-        attempts = stage.sql("select attempt from pgq_sql.jobs")
-        assert attempts in ([], [(0,)], [(1,)]), f"attempts of the live jobs: {attempts}"
+    def has_started_second_job():
+        attempts = stage.sql("select max_attempts from pgq_sql.jobs")
+        assert attempts in ([], [(5,)]), f"max_attempts of the live jobs: {attempts}"
         return stage.count(f"start_{kind}") > 5
 
     stage.deploy(schedules=[kind], timeout=2 * SHORT_TIMEOUT)
     stage.worker()
-    assert stage.wait(has_failed_five_times), stage.output()
+    assert stage.wait(has_started_second_job), stage.output()
     assert stage.enqueue("later"), stage.output()
     assert stage.wait(lambda: stage.count("done_later"), PATIENCE), "another job does not run"
     stage.repair()

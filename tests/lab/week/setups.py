@@ -56,8 +56,7 @@ class Setup:
     rollback_steps: str | None = None
     """The section that lists them."""
     overlap: str | None = None
-    schedule_attempts: int | None = None
-    """With `overlap`, the options of a frequent schedule."""
+    """That of a frequent schedule."""
 
 
 def read_setups(root):
@@ -83,7 +82,7 @@ def read_setups(root):
             incidents=(*EMBEDDED, *WITHOUT_CHILDREN, *ALL, *SCHEDULES),
             uvicorn=shlex.split(re.search(r"uvicorn app:app(.*)", text_of(fastapi.page))[1]),
             rollback_steps=rollback_steps,
-            **_schedule_options(text_of(production.page)),
+            overlap=_overlap(text_of(production.page)),
         ),
         "Flask": read("docs/howto/flask.md", WORKER),
         "Celery": replace(read("docs/howto/celery.md", CELERY), is_celery=True),
@@ -103,7 +102,7 @@ def read_setups(root):
             incidents=(*production.incidents, *SCHEDULES, *RELEASES, *FLOODS, *PASSWORDS),
             connection_guide=f"{root}/docs/howto/connections.md",
             rollback_steps=rollback_steps,
-            **_schedule_options(text_of(production.page)),
+            overlap=_overlap(text_of(production.page)),
         ),
         "production, container": replace(
             production, worker=json.loads(command.replace("\\\n", ""))[3:]
@@ -145,10 +144,9 @@ def _task_options(page):
     return {one.arg: eval(ast.unparse(one.value), {"timedelta": timedelta}) for one in keywords}
 
 
-def _schedule_options(text):
-    overlap = re.search(r'schedule.*`overlap="(\w+)"`', text)
-    attempts = re.search(r"schedule.*`max_attempts=(\d+)`", text)
-    return {"overlap": overlap and overlap[1], "schedule_attempts": attempts and int(attempts[1])}
+def _overlap(text):
+    found = re.search(r'schedule.*`overlap="(\w+)"`', text)
+    return found and found[1]
 
 
 def _worker_flags(text):

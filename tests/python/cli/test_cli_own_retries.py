@@ -35,7 +35,7 @@ def test_the_commands_show_a_failing_step(client, database, outage):
     assert (finding.severity, finding.subject) == ("warning", 'queue "q"')
 
     listed = pgq(database, "jobs").out
-    assert "0/5, step 3/5" in listed
+    assert "0/25, step 3/5" in listed
     assert "the warehouse is down" in listed
     assert finding.detail in pgq(database, "jobs", "q", "--by-error").err
     assert pgq_json(database, "jobs", "--state", "retrying") == []
@@ -55,14 +55,14 @@ def test_a_step_that_has_ended_is_not_shown(client, conn, database, outage, end)
     run_once(conn, end)
 
     assert not step_findings(client)
-    assert "0/5, step" not in pgq(database, "jobs").out
+    assert "0/25, step" not in pgq(database, "jobs").out
 
 
 def test_lists_show_the_retries_of_the_celery_adapter(client, conn, database):
     client.enqueue("q")
     run_once(conn, "save_retry_state(job_id, token, 2)")
 
-    assert "0/5, retry 2" in pgq(database, "jobs").out
+    assert "0/25, retry 2" in pgq(database, "jobs").out
     assert pgq_json(database, "jobs")[0]["attempt"] == 0
     with TestClient(create_app(database, auth=lambda _: True)) as browser:
         assert "retry 2" in browser.get("/jobs").text

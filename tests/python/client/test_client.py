@@ -131,7 +131,7 @@ class TestConsume:
             payload={"n": 1},
             headers={"h": [1]},
             attempt=1,
-            max_attempts=5,
+            max_attempts=25,
             priority=0,
             group_key=None,
             run_at=job.enqueued_at,

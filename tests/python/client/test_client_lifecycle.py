@@ -197,7 +197,7 @@ class TestControl:
             *(2, SECOND, "fixed", 3, 2 * SECOND, 3 * SECOND, "[1,1]", HOUR, 5 * SECOND),
             *("letters", False, 6, timedelta(0)),
         )
-        assert client.get_job(before).max_attempts == 5
+        assert client.get_job(before).max_attempts == 25
         with pytest.raises(pgq_sql.InvalidState):
             client.alter_queue("letters", dead_letter_queue="q")
 
@@ -272,7 +272,7 @@ class TestInspect:
             enqueued_at=job.enqueued_at,
             expires_at=job.run_at + HOUR,
             attempt=1,
-            max_attempts=5,
+            max_attempts=25,
             token=1,
             worker="me",
             lease_until=job.lease_until,
@@ -281,7 +281,7 @@ class TestInspect:
             retry_backoff="exponential",
             retry_factor=2.0,
             retry_delay=timedelta(milliseconds=500),
-            retry_max_delay=timedelta(minutes=5),
+            retry_max_delay=3 * HOUR,
             retry_jitter=(0.8, 1.2),
             dedup_key=None,
             group_key=None,

@@ -109,7 +109,7 @@ def test_running_jobs_are_released_and_keep_their_group_position(client, target)
     client.enqueue_many("q", [1, 2, 3], group_keys=["g"] * 3)
     client.claim("q", "w", n=3, visibility_timeout=timedelta(hours=1))
     assert target.import_jobs(client.export_jobs(["q"]))["released_job"] == 1
-    assert drain(target) == [(1, 1, 5), (2, 1, 5), (3, 1, 5)]
+    assert drain(target) == [(1, 1, 25), (2, 1, 25), (3, 1, 25)]
 
 
 def test_bad_input_names_its_line_and_changes_nothing(lines, other, target, connect, monkeypatch):
@@ -187,7 +187,7 @@ def test_import_does_not_exceed_the_limit_of_a_busy_group(client, other, target,
     assert target.claim("q", "w", n=4) == []
     for job in running:
         target.ack(job.job_id, job.token)
-    assert drain(target) == [(1, 1, 5), (2, 1, 5)]
+    assert drain(target) == [(1, 1, 25), (2, 1, 25)]
 
 
 def test_settings_versions_do_not_count_as_queues(client, target):

@@ -58,12 +58,7 @@ def test_migrate_creates_queues_and_applies_the_keys_that_are_named(project, con
     # The flush applied the settings of tasks.queue, because PGQ no longer overrode them.
     assert found.pop("mail") == (2, 4, None, 6, "spent")
     others = ["extra", "old", "reports", "slow", "spent"]
-    assert found == dict.fromkeys(others, (20, None, None, 1, None))
-    (retried_for,) = conn.execute("""
-        select sum(least(retry_delay * retry_factor ^ n, retry_max_delay))
-        from pgq_sql.queues, generate_series(0, max_attempts - 2) n where queue = 'extra'
-    """).fetchone()
-    assert retried_for // timedelta(hours=1) == 10
+    assert found == dict.fromkeys(others, (25, None, None, 1, None))
 
 
 def test_a_role_without_privileges_can_migrate_an_installed_schema(project, conn, as_role):

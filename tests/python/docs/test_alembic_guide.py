@@ -254,23 +254,19 @@ def test_revision_that_creates_queues(project, database, conn, offline, exists):
         else:
             alembic(database, command, end, cwd=project)
 
-    def settings():
-        return conn.execute(
-            "select extract(epoch from keep_done) / 86400, value, shortest >= '1 day'"
-            " from pgq_sql.queues"
-            " left join pgq_sql.queue_options using (queue), pgq_sql.retry_window(queue)"
-        ).fetchall()
+    def queues():
+        return conn.execute("select queue from pgq_sql.queues").fetchall()
 
     write_environment(project / "app", CONFIGURE, QUEUES, QUEUES + KEEP)
     if exists:
-        conn.execute("select pgq_sql.create_queue('mails', keep_done => '1 h')")
+        conn.execute("select pgq_sql.create_queue('mails')")
 
     migrate("upgrade", "base", "r1")
-    assert settings() == [(7, 6, True)]
+    assert queues() == [("mails",)]
 
     conn.execute("select pgq_sql.enqueue('mails')")
     migrate("upgrade", "r1", "r2")
-    assert settings() == [(7, 6, True)]
+    assert queues() == [("mails",)]
     migrate("downgrade", "r2", "r1")
 
     refused = alembic(database, "downgrade", "base", cwd=project, fails=True)
@@ -278,7 +274,7 @@ def test_revision_that_creates_queues(project, database, conn, offline, exists):
     assert scalar(conn, "select count(*) from pgq_sql.pop('mails')") == 1
 
     migrate("downgrade", "r1", "base")
-    assert settings() == []
+    assert queues() == []
 
 
 @pytest.mark.parametrize("offline", [False, True], ids=["online", "offline"])

@@ -1,4 +1,4 @@
-"""Runs commands of incidents.md on a queue with the settings of production.md."""
+"""Runs commands of incidents.md on a queue with default settings."""
 
 import os
 import re
@@ -45,11 +45,9 @@ def run_section(database, heading):
 
 
 @pytest.fixture
-def dead(client, conn, database):
+def dead(client, conn):
     """The ids of a job that died yesterday and of one that has just died."""
     client.create_queue("mails")
-    settings = re.search(r"(?m)^pgq (alter mails .+)", (GUIDES / "production.md").read_text())
-    pgq(database, *settings[1].split())
     ids = []
     for seconds, error in (0, "unrelated"), (86400, "outage"):
         set_clock(conn, "clock_timestamp()", seconds)

@@ -70,6 +70,7 @@ def blocked_call(conn, worker, blocker):
 
 
 def test_a_failing_job_uses_its_attempts_and_stops_no_other(conn, worker):
+    conn.execute("select pgq_sql.alter_queue('views', max_attempts => 5)")
     enqueue(conn, "bad", 1, 1, 2)
 
     worker.execute(CALL)

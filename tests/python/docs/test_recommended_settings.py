@@ -17,15 +17,10 @@ def test_the_settings_of_a_page(setup, client, conn, database):
     for statement in queue_statements(setup.page):
         conn.execute(statement)
     create_queues(setup.page, database)
-    if setup.django:
-        client.create_queue(queue, **setup.django["QUEUES"][queue])
+    if setup.django is not None:
+        client.create_queue(queue, **setup.django.get("QUEUES", {}).get(queue, {}))
 
     assert client.retry_window(queue).shortest >= timedelta(days=1)
-    assert conn.execute(
-        "select keep_done, value from pgq_sql.queues join pgq_sql.queue_options using (queue)"
-        " where queue = %s and name = 'max_crashes'",
-        [queue],
-    ).fetchall() == [(timedelta(days=7), 6)]
     assert ("timeout" in setup.task) == ("hanging calls" in setup.incidents)
     assert ("--announce-stop" in setup.worker) == ("deployments" in setup.incidents)
     prunes = "removed schedule" in setup.incidents

@@ -196,6 +196,8 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
     roles = create_roles(as_role)
     populate(conn)
     for start, end in ((older, NEWEST), (NEWEST, older), (older, NEWEST)):
+        # The upgrade would change the former default retries.
+        conn.execute("select alter_queue(queue, max_attempts => 9) from queues")
         before = contents(conn)
         method(database, start, end, tmp_path)
         assert value(conn, "select schema_version()") == end

@@ -352,6 +352,8 @@ def test_prepared_statements_succeed_after_the_migration(
         return [any(column(conn, f"execute s{number}")) for number in range(len(statements))]
 
     before = returns_rows()
+    # The upgrade would give a queue with the former default retries an option.
+    conn.execute("select alter_queue(queue, max_attempts => 9) from queues")
     migrate(session(), end)
     assert returns_rows() == before
 

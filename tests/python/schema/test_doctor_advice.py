@@ -18,7 +18,7 @@ JOB_PERSISTENCE = "select relpersistence from pg_class where oid = 'pgq_sql.job'
 def clock(admin, conn):
     admin.execute(CLOCK.encode())
     conn.execute("set test.ahead = '0'")
-    conn.execute("select pgq_sql.create_queue('q')")
+    conn.execute("select pgq_sql.create_queue('q', max_attempts => 5)")
 
 
 def wait(conn, duration):
@@ -49,13 +49,6 @@ def outlast_lease(conn):
 def runs_of_a_slow_job(conn):
     conn.execute("select pgq_sql.enqueue('q')")
     return sum(iter(lambda: outlast_lease(conn), False))
-
-
-def die_in_an_outage(conn):
-    conn.execute("select pgq_sql.enqueue('q')")
-    for _ in range(5):
-        conn.execute("select pgq_sql.retry(job_id, token, 'down') from pgq_sql.claim('q', 'w')")
-        wait(conn, timedelta(minutes=1))
 
 
 def test_a_job_that_repeats_needs_a_longer_lease(conn):
@@ -97,20 +90,6 @@ def test_a_job_that_exceeds_max_run_time_needs_no_more_attempts(conn):
     conn.execute("""select pgq_sql.alter_queue('q', options => '{"max_run_time": "10 s"}')""")
     assert runs_of_a_slow_job(conn) == 5
     assert hints(conn).keys() == {"jobs are dying"}
-
-
-def test_the_advice_for_an_outage_does_not_repeat_a_slow_job_more_often(conn):
-    die_in_an_outage(conn)
-    follow(conn, hints(conn)["short retry window"])
-    assert scalar(conn, "select max_attempts from pgq_sql.queues") == 42
-    assert runs_of_a_slow_job(conn) == 5
-
-
-def test_the_advice_for_an_outage_keeps_an_existing_crash_limit(conn):
-    conn.execute("""select pgq_sql.alter_queue('q', options => '{"max_crashes": 4}')""")
-    die_in_an_outage(conn)
-    follow(conn, hints(conn)["short retry window"])
-    assert runs_of_a_slow_job(conn) == 4
 
 
 def test_a_failing_schedule_is_deleted_only_without_its_queue(conn):

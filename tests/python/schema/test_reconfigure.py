@@ -89,7 +89,7 @@ def test_dead_letters(client, conn, lists_own_settings, replay_first):
     queue = "q" if replay_first else "letters"
     if replay_first:
         client.redrive_queue("letters")
-        assert [attempts for attempts, _ in conn.execute(SETTINGS)] == [5, 2]
+        assert [attempts for attempts, _ in conn.execute(SETTINGS)] == [25, 2]
     assert len(reconfigure(client, queue)) == 2
     assert reconfigure(client, queue) == []
     client.redrive_queue("letters")

@@ -4,12 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql.client._new_queues import creation_order
-
 MINUTE = timedelta(minutes=1)
-HOUR = timedelta(hours=1)
-LONG = {"retry_delay": HOUR}
-FIVE = {"retry_max_delay": 5 * MINUTE}
+LIMIT = timedelta(hours=3)
+DAY = timedelta(days=1)
+LONG = {"retry_delay": DAY}
+GIVEN = {"retry_max_delay": LIMIT}
 FROZEN = "create or replace function pgq_sql._now() returns timestamptz volatile return now()"
 
 
@@ -31,20 +30,21 @@ def first_delay(conn):
 @pytest.mark.parametrize(
     ("created", "altered", "delay", "limit", "warnings"),
     [
-        (LONG, {}, HOUR, 5 * MINUTE, 0),
-        ({}, LONG, HOUR, 5 * MINUTE, 0),
-        (LONG, {"retry_delay": 2 * HOUR}, 2 * HOUR, 5 * MINUTE, 0),
-        (LONG, {"retry_delay": MINUTE}, MINUTE, 5 * MINUTE, 0),
-        (LONG | {"retry_max_delay": HOUR}, {"retry_delay": MINUTE}, MINUTE, HOUR, 0),
+        (LONG, {}, DAY, LIMIT, 0),
+        ({}, LONG, DAY, LIMIT, 0),
+        (LONG, {"retry_delay": 2 * DAY}, 2 * DAY, LIMIT, 0),
+        (LONG, {"retry_delay": MINUTE}, MINUTE, LIMIT, 0),
+        (LONG | {"retry_max_delay": DAY}, {"retry_delay": MINUTE}, MINUTE, DAY, 0),
         (LONG | {"retry_max_delay": MINUTE}, {"notify": False}, MINUTE, MINUTE, 1),
-        (LONG | {"retry_max_delay": 5 * MINUTE}, {}, 5 * MINUTE, 5 * MINUTE, 1),
-        (LONG | {"retry_max_delay": MINUTE}, {"reset": ["retry_max_delay"]}, HOUR, 5 * MINUTE, 1),
-        (LONG, {"retry_max_delay": 5 * MINUTE}, 5 * MINUTE, 5 * MINUTE, 1),
+        (LONG | {"retry_max_delay": LIMIT}, {}, LIMIT, LIMIT, 1),
+        (LONG | {"retry_max_delay": MINUTE}, {"reset": ["retry_max_delay"]}, DAY, LIMIT, 1),
+        (LONG, {"retry_max_delay": LIMIT}, LIMIT, LIMIT, 1),
         ({"retry_max_delay": MINUTE}, LONG, MINUTE, MINUTE, 1),
-        (FIVE, LONG, 5 * MINUTE, 5 * MINUTE, 1),
-        (LONG | FIVE, {"notify": False}, 5 * MINUTE, 5 * MINUTE, 1),
-        (LONG | FIVE, {"retry_max_delay": 2 * HOUR}, HOUR, 2 * HOUR, 1),
-        (LONG | FIVE, {"reset": ["retry_max_delay"]}, HOUR, 5 * MINUTE, 1),
+        (GIVEN, LONG, LIMIT, LIMIT, 1),
+        ({"retry_max_delay": 5 * MINUTE}, LONG, 5 * MINUTE, 5 * MINUTE, 1),
+        (LONG | GIVEN, {"notify": False}, LIMIT, LIMIT, 1),
+        (LONG | GIVEN, {"retry_max_delay": 2 * DAY}, DAY, 2 * DAY, 1),
+        (LONG | GIVEN, {"reset": ["retry_max_delay"]}, DAY, LIMIT, 1),
         ({"retry_max_delay": 0 * MINUTE}, {}, 0 * MINUTE, 0 * MINUTE, 0),
     ],
 )
@@ -62,23 +62,23 @@ def test_queue(client, conn, warned, created, altered, delay, limit, warnings):
 @pytest.mark.parametrize(
     ("queue", "job", "delay"),
     [
-        ({}, LONG, HOUR),
-        ({"retry_delay": 30 * MINUTE}, LONG, HOUR),
+        ({}, LONG, DAY),
+        ({"retry_delay": 30 * MINUTE}, LONG, DAY),
         ({"retry_max_delay": MINUTE}, LONG, MINUTE),
-        (FIVE, LONG, 5 * MINUTE),
-        ({}, LONG | {"retry_max_delay": 5 * MINUTE}, 5 * MINUTE),
+        (GIVEN, LONG, LIMIT),
+        ({}, LONG | {"retry_max_delay": LIMIT}, LIMIT),
         (LONG, {"retry_max_delay": MINUTE}, MINUTE),
     ],
 )
 def test_job(client, conn, warned, way, queue, job, delay):
     client.create_queue("r", **queue, retry_jitter=(1, 1), conn=conn)
     if way == "schedule":
-        client.schedule("s", "r", every=HOUR, **job, conn=conn)
+        client.schedule("s", "r", every=DAY, **job, conn=conn)
     elif way == "enqueue_tree":
         client.enqueue_tree({"queue": "r", **job}, conn=conn)
     else:
         getattr(client, way)("r", [1], **job, conn=conn)
-    assert warned == ["01JQ1"] * (delay < HOUR)
+    assert warned == ["01JQ1"] * (delay < DAY)
     if way == "schedule":
         client.run_schedule("s", conn=conn)
     assert first_delay(conn) == delay
@@ -86,7 +86,7 @@ def test_job(client, conn, warned, way, queue, job, delay):
 
 def test_jobs_keep_the_limit_of_their_enqueue_also_in_an_export(client, conn):
     client.create_queue("r", **LONG, retry_jitter=(1, 1))
-    for change in FIVE, {"reset": ["retry_max_delay"]}, FIVE:
+    for change in GIVEN, {"reset": ["retry_max_delay"]}, GIVEN:
         client.enqueue("r")
         assert client.alter_queue("r", **change) is True
         assert client.alter_queue("r", **change) is False
@@ -99,10 +99,10 @@ def test_jobs_keep_the_limit_of_their_enqueue_also_in_an_export(client, conn):
         conn.execute(FROZEN)
         conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('r', 'w', 4)")
         delays = "select array(select run_at - now() from pgq_sql.jobs order by job_id)"
-        assert conn.execute(delays).fetchone() == ([HOUR, 5 * MINUTE] * 2,)
+        assert conn.execute(delays).fetchone() == ([DAY, LIMIT] * 2,)
 
 
-@pytest.mark.parametrize(("limit", "delay"), [(None, HOUR), (5 * MINUTE, 5 * MINUTE)])
+@pytest.mark.parametrize(("limit", "delay"), [(None, DAY), (LIMIT, LIMIT)])
 @pytest.mark.usefixtures("warned")
 def test_dead_letter(client, conn, limit, delay):
     client.create_queue("r", dead_letter_queue="q", retry_jitter=(1, 1), conn=conn)
@@ -115,10 +115,4 @@ def test_dead_letter(client, conn, limit, delay):
 def test_outbox(client, conn, warned):
     client.create_queue("r", **LONG, retry_jitter=(1, 1), conn=conn)
     conn.execute("select pgq_sql.enqueue_outbox('r', 'q')")
-    assert (first_delay(conn), warned) == (HOUR, [])
-
-
-def test_default_limit_of_an_application():
-    settings = {"a": LONG, "b": LONG | {"retry_max_delay": MINUTE}}
-    queues = creation_order(["c"], settings, {"retry_max_delay": 10 * MINUTE})
-    assert [queues[name]["retry_max_delay"] for name in "abc"] == [HOUR, MINUTE, 10 * MINUTE]
+    assert (first_delay(conn), warned) == (DAY, [])

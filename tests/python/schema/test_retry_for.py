@@ -201,35 +201,9 @@ def test_a_shorter_expiry_causes_a_warning(client, conn):
 def test_commands(database):
     assert "dead after 1d to 1.5d of" in pgq(database, "create", "q", "--retry-for", "1d").out
     assert not pgq_json(database, "alter", "q", "--retry-for", "1d")["changed"]
-    assert "dead after 6s to 9s of" in pgq(database, "alter", "q", "--reset", "retry-for").out
+    assert "dead after 1.1d to 1.6d of" in pgq(database, "alter", "q", "--reset", "retry-for").out
     pgq(database, "enqueue", "q", "{}", "--retry-for", "1d")
     pgq(database, "schedules", "add", "s", "q", "--every", "1d", "--retry-for", "1d")
     with Client(database) as client:
         client.run_schedule("s")
         assert [job.max_attempts for job in client.list_jobs()] == [42, 42]
-
-
-def test_doctor_suggests_the_option(client, conn, database):
-
-    def fail(**options):
-        job_id = client.enqueue("q", **options).job_id
-        while client.get_job(job_id).state != "dead":
-            (job,) = client.claim("q", "w")
-            client.retry(job.job_id, job.token, delay=0 * SECOND)
-        return job_id
-
-    fail(max_attempts=5)
-    fail(retry_delay=HOUR)
-    client.dead_letter_job(client.enqueue("q").job_id, "refused")
-    assert client.doctor() == []
-
-    job_id = fail()
-    (found,) = client.doctor()
-    assert (found.severity, found.finding) == ("info", "short retry window")
-    assert found.detail.startswith("1 or more")
-    assert found.detail.endswith(f"job {job_id}")
-    assert "retry_for" in pgq(database, "doctor").out
-
-    conn.execute(found.hint.partition("run: ")[2])
-    assert client.retry_window("q").shortest >= DAY
-    assert client.doctor() == []

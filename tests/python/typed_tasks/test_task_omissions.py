@@ -33,7 +33,7 @@ def test_a_worker_warns_once_of_jobs_without_the_options_of_their_task(client, c
         asyncio.run(tasks.async_worker().run(until_idle=True))
     else:
         tasks.worker().run(until_idle=True)
-    assert lacking(caplog) == ["max_attempts=1 (it has 5) and on_failure"]
+    assert lacking(caplog) == ["max_attempts=1 (it has 25) and on_failure"]
 
 
 @pytest.mark.parametrize("settings", [{}, {"dead_letter_queue": "q"}, {"keep_dead": timedelta(0)}])
@@ -101,6 +101,7 @@ def test_a_job_with_retry_for_may_resemble_its_queue(client, caplog, shared):
 def test_a_missing_retry_for_is_reported_if_the_role_can_read_the_settings(
     client, as_role, caplog, capability, reported
 ):
+    client.alter_queue("q", max_attempts=5)
     client.enqueue("q", headers={"task": "call"})
     info = as_role("worker", capability).info
     with Client(f"{info.dsn} password='{info.password}'") as limited:
@@ -124,7 +125,7 @@ def test_a_role_that_cannot_read_options_compares_the_attempts(client, as_role, 
     info = as_role("worker", "producer").info
     with Client(f"{info.dsn} password='{info.password}'") as limited:
         failing_task(limited, max_attempts=1)[0].worker().run(until_idle=True)
-    assert lacking(caplog) == ["max_attempts=1 (it has 5), and may lack on_failure"]
+    assert lacking(caplog) == ["max_attempts=1 (it has 25), and may lack on_failure"]
 
 
 @pytest.mark.filterwarnings("error")

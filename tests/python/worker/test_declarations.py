@@ -286,7 +286,7 @@ def test_tasks_create_their_queues(client, conn):
     assert tasks.create_queues() == ["undeliverable", "mail"]
     assert asyncio.run(tasks.async_create_queues()) == []
     attempts = dict(conn.execute("select queue, max_attempts from pgq_sql.queues"))
-    assert attempts == {"mail": 2, "q": 5, "undeliverable": 5}
+    assert attempts == {"mail": 2, "q": 25, "undeliverable": 25}
     assert tasks.queues == ["mail"]
     with pytest.raises(TypeError, match="unknown queue setting attempts"):
         tasks.queue("x", attempts=1)

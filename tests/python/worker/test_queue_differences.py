@@ -83,7 +83,7 @@ def test_the_command_names_the_schema_and_keeps_settings_beside_retry_for(start,
     schema, settings = "it's $mine", {"retry_for": DAY, "max_attempts": 5}
     migrate(database, schema=schema)
     with Client(database, schema=schema) as client:
-        client.create_queue("q")
+        client.create_queue("q", max_attempts=5)
         (warning,) = start(client, **settings)
         assert differing(warning) == {"retry_for"}
         paste(warning, database)

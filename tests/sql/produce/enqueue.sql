@@ -8,7 +8,7 @@ select create_queue('q', max_payload => 100);
 select is((select outcome from enqueue('q')), 'inserted', 'only the queue is required');
 select results_eq(
   $$ select payload, headers, priority, attempt, max_attempts, state from jobs where queue = 'q' $$,
-  $$ values (jsonb '{}', null::jsonb, 0, 0, 5, 'ready') $$,
+  $$ values (jsonb '{}', null::jsonb, 0, 0, 25, 'ready') $$,
   'its defaults are those of the queue');
 -- A new job is visible only to later statements.
 select job_id from enqueue('q', delay => '1 min') \gset

@@ -18,8 +18,8 @@ select is(
   (select jsonb_agg(
       jsonb_build_array(queue, state, priority, payload, headers, max_attempts, group_key) order by job_id)
     from jobs),
-  '[["q", "waiting", 3, {}, null, 5, null], ["r", "waiting", 0, [1], null, 5, null],
-    ["r", "ready", 0, {}, {"a": "b"}, 9, null], ["q", "scheduled", 0, null, null, 5, "g"]]',
+  '[["q", "waiting", 3, {}, null, 25, null], ["r", "waiting", 0, [1], null, 25, null],
+    ["r", "ready", 0, {}, {"a": "b"}, 9, null], ["q", "scheduled", 0, null, null, 25, "g"]]',
   'nodes accept enqueue''s options and inherit the queue');
 select is(
   (select count(*) from enqueue_tree('{"queue": "q", "parent_id": 1, "depends_on": [], "children": []}')),

@@ -6,14 +6,14 @@ select plan(31);
 select is(create_queue('emails'), true, 'a new queue is created');
 select is(create_queue('emails', max_attempts => 9), false, 'a second call returns false');
 select is(
-  (select max_attempts from queues where queue = 'emails'), 5,
+  (select max_attempts from queues where queue = 'emails'), 25,
   'an existing queue is unchanged');
 
 select results_eq(
   $$ select max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
        retry_max_delay, retry_jitter, expires_in, keep_dead, notify, max_payload
      from queues where queue = 'emails' $$,
-  $$ values (5, interval '30 s', 'exponential', 2::float8, interval '500 ms', interval '5 min',
+  $$ values (25, interval '30 s', 'exponential', 2::float8, interval '500 ms', interval '3 hours',
        numrange '[0.8,1.2]', null::interval, interval '14 days', true, 1048576) $$,
   'the defaults are as documented');
 

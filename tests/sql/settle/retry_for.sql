@@ -13,7 +13,7 @@ select set_eq('select name::text from queue_options', array['max_backlog', 'max_
 select ok(not alter_queue('day', options => '{"retry_for": "24 hours"}'), 'it can be repeated');
 
 select alter_queue('day', options => '{"retry_for": null}');
-select is((select mean from retry_window('day')), '7.5 s', 'null restores the defaults');
+select is((select mean from retry_window('day')), '31:33:03.5', 'null restores the defaults');
 select alter_queue('day', options => '{"retry_for": "1 hour"}', reset => '{retry_for}');
 select cmp_ok((select shortest from retry_window('day')), '>=', '1 hour', 'a value overrides reset');
 select alter_queue('day', max_attempts => 2, reset => '{retry_for}');
@@ -25,7 +25,7 @@ select is((select mean from retry_window('exact')), '10 min', 'settings that agr
 
 select create_queue('plain', options => '{"retry_for": null}');
 select enqueue('plain', options => '{"retry_for": null}');
-select is((select max_attempts from jobs), 5, 'null is no value');
+select is((select max_attempts from jobs), 25, 'null is no value');
 
 select job_id as id from enqueue('plain', options => '{"retry_for": "1 day"}') \gset
 select is((select max_attempts from jobs where job_id = :id), 42,

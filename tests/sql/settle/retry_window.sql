@@ -11,7 +11,8 @@ create function pg_temp.seconds(queue text) returns numeric[] language sql as $$
 $$;
 
 select create_queue('default');
-select is(pg_temp.seconds('default'), '{6,7.5,9}', 'the defaults: 0.5 + 1 + 2 + 4 s, with jitter');
+select is(pg_temp.seconds('default'), '{90866.8,113583.5,136300.2}',
+  'the defaults: 0.5 + 1 + ... + 8192 s and nine times 3 hours, with jitter');
 select alter_queue('default', max_attempts => 1);
 select is(pg_temp.seconds('default'), '{0,0,0}', 'one attempt has no retry');
 

@@ -91,7 +91,7 @@ select results_eq(
      from jobs order by queue $$,
   $$ values
        ('audit', jsonb '{"order": 7}', jsonb '{"topic": "orders.eu.paid"}', 0, 9, interval '1 h'),
-       ('mail', '{"order": 7}', '{"topic": "orders.eu.paid"}', 0, 5, null) $$,
+       ('mail', '{"order": 7}', '{"topic": "orders.eu.paid"}', 0, 25, null) $$,
   'each queue gets one job, with its own settings');
 select is(pg_temp.notified(), 'mail audit', 'idle consumers are notified');
 select is(

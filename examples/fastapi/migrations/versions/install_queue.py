@@ -11,8 +11,6 @@ down_revision = None  # in an existing project, the latest revision
 def upgrade() -> None:
     pgq_sql.alembic.upgrade(op, to="0013")
     op.execute("select pgq_sql.create_queue('mails')")
-    op.execute("""select pgq_sql.alter_queue('mails', keep_done => '7 days',
-        options => '{"retry_for": "1 day", "max_crashes": 6}')""")
 
 
 def downgrade() -> None:

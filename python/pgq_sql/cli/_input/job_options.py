@@ -33,8 +33,7 @@ RUN_OPTIONS: dict[str, object] = {
         Any, integer_option("Maximum number of attempts, including the first.")
     ],
     "retry_for": Annotated[
-        Any,
-        duration_option("Keep retrying for this long. Chooses the attempts and delays."),
+        Any, duration_option("Keep retrying for this long. Chooses the attempts and delays.")
     ],
     "visibility_timeout": Annotated[Any, duration_option("Duration of a lease.")],
     **RETRY_OPTIONS,

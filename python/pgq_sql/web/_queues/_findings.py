@@ -24,7 +24,6 @@ _STATES = {
     "jobs keep failing": "retrying",
     "outbox fails": "retrying",
     "blocked group": "dead",
-    "short retry window": "dead",
     "paused group": None,
     "group backlog": None,
 }
