@@ -413,7 +413,8 @@ set local pgq_install.added_functions = '{
 "_irregular_history(bigint[],timestamp with time zone,integer)", "_is_ascending(bigint[])",
 "_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
+"_is_due_soon(timestamp with time zone,timestamp with time zone)",
+"_is_frequent(schedule,timestamp with time zone)", "_is_held_back(queue,text)",
 "_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
 "_is_maintained_by_others(bigint)", "_is_moving()",
 "_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
@@ -826,7 +827,7 @@ set local pgq_install.added_relations = '{
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
 {epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
-{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
+{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,b65a1038a8dc0c7cc8a8057ec936b496},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
@@ -2508,17 +2509,17 @@ comment on table queue_pause is 'Pauses of queues that have an end. Written by p
 comment on column queue_pause.queue_id is 'Id of the queue.';
 comment on column queue_pause.until is 'End of the pause.';
 
--- given_retry_limit: the versions of queue settings whose retry_max_delay was given as 5 minutes.
+-- given_retry_limit: the versions of queue settings whose retry_max_delay was given.
 --
--- Table queue stores the default as the same value, but only a given limit shortens retry_delay.
+-- Table queue stores a default like any other value, but only a given limit shortens retry_delay.
 -- Like the versions themselves, the rows are never changed or deleted.
 create table given_retry_limit (
   version bigint primary key
 );
 
 comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay of 5 minutes is not the default. Inserted by '
-  'create_queue, alter_queue and import_jobs.';
+  'Versions of queue settings whose retry_max_delay is not a default. Inserted by create_queue, '
+  'alter_queue and import_jobs.';
 comment on column given_retry_limit.version is 'Version in table queue.';
 
 -- death_count: how many jobs have died in each queue, whatever has become of them since.
@@ -5397,6 +5398,7 @@ begin
     '_index_history(regclass)',
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_frequent(schedule,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',
@@ -7658,7 +7660,7 @@ $$;
 comment on function _find_queue is 'Private: returns the current version of the named queue.';
 
 -- _has_given_retry_limit: returns whether the retry_max_delay of a version of queue settings was
--- given as 5 minutes, which is also the default.
+-- given, and so is not a default.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -7676,7 +7678,7 @@ begin
 end
 $$;
 
-comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given, and so is not a default.';
 
 -- _pause_end: returns the end of the pause of a queue whose column `paused` is true. It may have
 -- passed, and is infinity if the pause has no end.
@@ -7960,7 +7962,7 @@ language sql
 stable
 return coalesce(own_max_delay, case
   when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
+    and not _has_given_retry_limit(settings.version)
   then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
@@ -24179,9 +24181,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  job_options constant jsonb := (
-    select o.options from schedule_option o where o.schedule = due.name);
+  frequent_attempts constant integer := 5;
+  job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
+  target queue;
 begin
+  -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
+  -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
+  if _is_frequent(due, tick) then
+    target := _find_queue(due.queue);
+    if due.max_attempts is null and target.max_attempts > frequent_attempts then
+      due.max_attempts := frequent_attempts;
+    end if;
+    if target.keep_dead >= _longest_duration() then
+      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+    end if;
+  end if;
   select e.job_id, e.outcome into job_id, outcome
   from enqueue(
     due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
@@ -24446,6 +24460,27 @@ return 'imported, and paused until it is resumed or declared';
 
 comment on function _import_pause_note is 'Private: returns the last_error of a schedule that an import has paused.';
 
+-- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
+-- result of _parse_cron, or null with `every`.
+--
+-- Locks:  none.
+-- Raises: nothing; the caller has validated the time zone.
+create or replace function _next_tick(
+  times bigint[],
+  every interval,
+  timezone text,
+  after timestamptz
+)
+returns timestamptz
+language sql
+stable
+return coalesce(
+  case when every is null then _cron_next_in_zone(times, _named_zone(timezone), after)
+    else date_bin(every, after, 'epoch') + every end,
+  'infinity');
+
+comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
+
 -- _is_same_application: returns whether a name and queues belong to the application of a list.
 -- Applications with one name are distinct only if both give queues and have none in common.
 --
@@ -24592,27 +24627,6 @@ end
 $$;
 
 comment on function _next_due is 'Private: returns when the next schedule of a queue is due. Returns null if there is none or the queue is paused.';
-
--- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
--- result of _parse_cron, or null with `every`.
---
--- Locks:  none.
--- Raises: nothing; the caller has validated the time zone.
-create or replace function _next_tick(
-  times bigint[],
-  every interval,
-  timezone text,
-  after timestamptz
-)
-returns timestamptz
-language sql
-stable
-return coalesce(
-  case when every is null then _cron_next_in_zone(times, _named_zone(timezone), after)
-    else date_bin(every, after, 'epoch') + every end,
-  'infinity');
-
-comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
 
 -- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
 --
@@ -25354,6 +25368,10 @@ omitted arguments return to their defaults, and a pause is kept, except that of 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
 
+A schedule is *frequent* at a tick if the next tick is less than an hour later, and `misfire` is not
+`all`. That tick's job has at most 5 attempts, unless the schedule sets `max_attempts` or
+`retry_for`. If the queue keeps dead jobs forever, the job's `keep_dead` defaults to 14 days.
+
 Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
 whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
 
@@ -25453,6 +25471,24 @@ immutable
 return (checked.paused and checked.last_error = _import_pause_note()) is true;
 
 comment on function _is_paused_by_import is 'Private: returns whether a schedule is paused only because it is an imported copy.';
+
+-- _is_frequent: returns whether a schedule is frequent at a tick, so that the next job soon does
+-- the work of a failed one.
+--
+-- Locks:  none.
+-- Raises: as _next_tick.
+-- Notes:  The ticks of a cron expression can be uneven, and the last one before a gap has no such
+--         successor. run_schedule passes a time between ticks, which needs two within the hour.
+create or replace function _is_frequent(s schedule, tick timestamptz)
+returns boolean
+language sql
+stable
+return s.misfire <> 'all' and case when s.every is not null then s.every < interval '1 hour'
+  else _next_tick(s.times, null, s.timezone,
+    _next_tick(s.times, null, s.timezone, tick - interval '1 microsecond'))
+    < tick + interval '1 hour' end;
+
+comment on function _is_frequent is 'Private: returns whether a schedule is frequent at a tick, so that the next job soon does the work of a failed one.';
 
 -- _check_pattern: rejects an invalid topic pattern.
 --
@@ -29477,12 +29513,12 @@ set search_path from current
 as $$
 declare
   defaults constant jsonb := '{
-    "max_attempts": 5,
+    "max_attempts": 25,
     "visibility_timeout": "30 s",
     "retry_backoff": "exponential",
     "retry_factor": 2,
     "retry_delay": "500 ms",
-    "retry_max_delay": "5 min",
+    "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
     "keep_done": null,
@@ -29635,8 +29671,8 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := coalesce(retry_max_delay = '5 min',
-    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
+  limit_is_given := retry_max_delay is not null
+    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
@@ -29794,7 +29830,7 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  insert into given_retry_limit select created.version where retry_max_delay is not null;
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
@@ -29813,14 +29849,14 @@ Arguments:
   queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
     with `pgq.`.
   max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
-    5.
+    25. With the default delays, a failing job is then retried for more than a day.
   visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
   retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
+    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -30899,7 +30935,7 @@ Errors: JQ001, 22023.
 
 Example:
   select shortest, mean, longest from pgq_sql.retry_window('emails');
-  -- 00:00:06 | 00:00:07.5 | 00:00:09
+  -- 25:14:26.8 | 31:33:03.5 | 37:51:40.2
 $comment$;
 
 -- shard_number: returns the number of the range from which this installation takes job ids.
@@ -38724,7 +38760,9 @@ begin
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
       then nullif(_pause_end(q.id), 'infinity') end,
-    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+    -- The field is omitted if it has the value that _import_queues assumes.
+    'retry_limit_given',
+      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -39416,8 +39454,9 @@ begin
   insert into given_retry_limit
   select _imported_id((l.fields ->> 'version')::bigint, 'settings')
   from import_line l
-  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
-    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
+  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
+  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
+    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)
@@ -42619,12 +42658,11 @@ $$;
 
 comment on function _crash_findings is 'Private: returns doctor''s findings about jobs that keep crashing.';
 
--- _death_findings: returns doctor's findings about jobs that died of expired leases, or under the
--- default retry settings.
+-- _death_findings: returns doctor's findings about jobs that died of expired leases.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads the last 100 dead jobs of each queue, once for both findings.
+-- Notes:  Reads the last 100 dead jobs of each queue.
 create or replace function _death_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -42637,61 +42675,32 @@ set jit = off
 as $$
 declare
   since constant timestamptz := _now() - interval '24 hours';
-  usual constant queue := _reset_queue_settings(null, '{}');
 begin
   return query
-  with exhausted as materialized (
-    select q.id as queue_id, q.name, j.id, j.attempt, _ended_by_lease(j.error) as ended_by_lease,
-      num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
-        and (q.max_attempts, q.retry_factor, q.retry_delay)
-          = (usual.max_attempts, usual.retry_factor, usual.retry_delay) as has_default_retries
-    from queue q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
-      from dead_job x
-      where x.queue_id = q.id and x.dead_at > since
-      order by x.dead_at desc
-      limit 100
-    ) j
-    where q.current and j.reason = 'max attempts exceeded'
-  )
   -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
   -- severity is lower than in _crash_findings.
-  (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
+  select 'info', 'job keeps crashing', format('queue "%s"', q.name),
     format('%s or more jobs have died of a crash in 24 hours, such as job %s',
-      count(*), max(e.id)),
+      count(*), max(j.id)),
     _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
       || _listing_hint(jsonb_build_object(
-        'queue', e.name, 'state', 'dead', 'ids', array_agg(e.id order by e.id)))
-  from exhausted e
-  where e.ended_by_lease = 'expiry' and e.attempt >= _crashes_until_isolated()
-  group by e.name
-  order by e.name)
-  union all
-  (select 'info', 'short retry window', format('queue "%s"', e.name),
-    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
-      count(*), max(e.id)),
-    format('If an outage caused the errors, set retry_for on the task or the queue. A job that '
-      'always fails or exceeds max_run_time then also gets more attempts. For one day, run: '
-      'select %I.alter_queue(%L, options => %L);', current_schema(), e.name,
-      jsonb_build_object('retry_for', '1 day') || case
-        when exists (
-          select from queue_option o where o.queue_id = e.queue_id and o.name = 'max_crashes'
-          offset 0)
-        then '{}'
-        -- A job whose leases expire must not run more often than before.
-        else jsonb_build_object('max_crashes', usual.max_attempts)
-      end)
-  from exhausted e
-  where e.has_default_retries and e.attempt = usual.max_attempts
-    -- A job that outlasts its lease does so in every attempt, and retry_for would add more.
-    and e.ended_by_lease is null
-  group by e.queue_id, e.name
-  order by e.name);
+        'queue', q.name, 'state', 'dead', 'ids', array_agg(j.id order by j.id)))
+  from queue q
+  cross join lateral (
+    select x.id, x.reason, x.error, x.attempt
+    from dead_job x
+    where x.queue_id = q.id and x.dead_at > since
+    order by x.dead_at desc
+    limit 100
+  ) j
+  where q.current and j.reason = 'max attempts exceeded'
+    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+  group by q.name
+  order by q.name;
 end
 $$;
 
-comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases, or under the default retry settings.';
+comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
 
 -- _ended_by_lease: returns 'expiry' or 'max_run_time' if an attempt with this error ended with its
 -- lease, and otherwise null.

@@ -1844,59 +1844,32 @@ set jit = off
 as $$
 declare
   since constant timestamptz := _now() - interval '24 hours';
-  usual constant queue := _reset_queue_settings(null, '{}');
 begin
   return query
-  with exhausted as materialized (
-    select q.id as queue_id, q.name, j.id, j.attempt, _ended_by_lease(j.error) as ended_by_lease,
-      num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
-        and (q.max_attempts, q.retry_factor, q.retry_delay)
-          = (usual.max_attempts, usual.retry_factor, usual.retry_delay) as has_default_retries
-    from queue q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
-      from dead_job x
-      where x.queue_id = q.id and x.dead_at > since
-      order by x.dead_at desc
-      limit 100
-    ) j
-    where q.current and j.reason = 'max attempts exceeded'
-  )
   -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
   -- severity is lower than in _crash_findings.
-  (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
+  select 'info', 'job keeps crashing', format('queue "%s"', q.name),
     format('%s or more jobs have died of a crash in 24 hours, such as job %s',
-      count(*), max(e.id)),
+      count(*), max(j.id)),
     _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
       || _listing_hint(jsonb_build_object(
-        'queue', e.name, 'state', 'dead', 'ids', array_agg(e.id order by e.id)))
-  from exhausted e
-  where e.ended_by_lease = 'expiry' and e.attempt >= _crashes_until_isolated()
-  group by e.name
-  order by e.name)
-  union all
-  (select 'info', 'short retry window', format('queue "%s"', e.name),
-    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
-      count(*), max(e.id)),
-    format('If an outage caused the errors, set retry_for on the task or the queue. A job that '
-      'always fails or exceeds max_run_time then also gets more attempts. For one day, run: '
-      'select %I.alter_queue(%L, options => %L);', current_schema(), e.name,
-      jsonb_build_object('retry_for', '1 day') || case
-        when exists (
-          select from queue_option o where o.queue_id = e.queue_id and o.name = 'max_crashes'
-          offset 0)
-        then '{}'
-        -- A job whose leases expire must not run more often than before.
-        else jsonb_build_object('max_crashes', usual.max_attempts)
-      end)
-  from exhausted e
-  where e.has_default_retries and e.attempt = usual.max_attempts
-    -- A job that outlasts its lease does so in every attempt, and retry_for would add more.
-    and e.ended_by_lease is null
-  group by e.queue_id, e.name
-  order by e.name);
+        'queue', q.name, 'state', 'dead', 'ids', array_agg(j.id order by j.id)))
+  from queue q
+  cross join lateral (
+    select x.id, x.reason, x.error, x.attempt
+    from dead_job x
+    where x.queue_id = q.id and x.dead_at > since
+    order by x.dead_at desc
+    limit 100
+  ) j
+  where q.current and j.reason = 'max attempts exceeded'
+    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+  group by q.name
+  order by q.name;
 end
 $$;
+
+comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
 
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
@@ -2139,6 +2112,48 @@ $$;
 
 comment on function _drop_queue is 'Private: drops a queue, and with force its live jobs. Returns the number of jobs deleted.';
 
+create or replace function _enqueue_tick(
+  due schedule,
+  tick timestamptz,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  frequent_attempts constant integer := 5;
+  job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
+  target queue;
+begin
+  -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
+  -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
+  if _is_frequent(due, tick) then
+    target := _find_queue(due.queue);
+    if due.max_attempts is null and target.max_attempts > frequent_attempts then
+      due.max_attempts := frequent_attempts;
+    end if;
+    if target.keep_dead >= _longest_duration() then
+      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+    end if;
+  end if;
+  select e.job_id, e.outcome into job_id, outcome
+  from enqueue(
+    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
+    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
+    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
+    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
+    retry_jitter => due.retry_jitter, group_key => due.group_key,
+    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
+    options => job_options) e;
+end
+$$;
+
 create or replace function _evaluate_dependencies(ids bigint[], write_limit bigint)
 returns bigint
 language plpgsql
@@ -2366,7 +2381,9 @@ begin
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
       then nullif(_pause_end(q.id), 'infinity') end,
-    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+    -- The field is omitted if it has the value that _import_queues assumes.
+    'retry_limit_given',
+      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -2910,6 +2927,8 @@ return _has_started(j.token) and (j.attempt > 0 or j.last_error is not null);
 
 comment on function _has_failed is 'Private: returns whether a job without a lease has failed since it got its payload.';
 
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given, and so is not a default.';
+
 create or replace function _has_months(period interval)
 returns boolean
 language sql
@@ -3059,6 +3078,91 @@ immutable
 return 'imported, and paused until it is resumed or declared';
 
 comment on function _import_pause_note is 'Private: returns the last_error of a schedule that an import has paused.';
+
+create or replace function _import_queues()
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  existing bigint[] := '{}'::bigint[];
+  source record;
+begin
+  perform _lock_queue_table();
+  for source in
+    select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
+      r.current, l.fields -> 'options' as options,
+      (l.fields ->> 'paused_until')::timestamptz as until
+    from import_line l
+    cross join jsonb_populate_record(null::queue, l.fields) r
+    left join lateral (
+      select v.id, v.policy from queue v where v.name = l.fields ->> 'queue' and v.current offset 0
+    ) q on r.current
+    where l.type = 'queue'
+    order by r.id, r.current desc
+  loop
+    if source.policy <> source.target_policy then
+      raise exception 'line %: the queue exists with policy "%" instead of "%"',
+        source.line, source.target_policy, source.policy
+        using errcode = 'JQ004', hint = 'Change the policy of the existing queue.';
+    end if;
+    existing := array_remove(existing || source.target_id, null);
+    insert into import_id values (
+      source.id, coalesce(source.target_id, nextval(pg_get_serial_sequence('queue', 'id'))),
+      'queue');
+    if source.current and source.target_id is null then
+      perform _set_queue_options(_imported_id(source.id, 'queue'), source.options, '{}');
+      insert into queue_pause
+      select _imported_id(source.id, 'queue'), source.until where source.until < 'infinity';
+    end if;
+  end loop;
+
+  insert into import_id
+  select (l.fields ->> 'version')::bigint, nextval(pg_get_serial_sequence('queue', 'version')),
+    'settings'
+  from import_line l
+  where l.type = 'queue'
+  order by 1;
+
+  with inserted as (
+    insert into queue overriding system value
+    select n.*
+    from import_line l, jsonb_populate_record(null::queue, l.fields) r,
+      jsonb_populate_record(r, jsonb_build_object(
+        'version', _imported_id(r.version, 'settings'),
+        'id', _imported_id(r.id, 'queue'),
+        'name', l.fields -> 'queue',
+        'current', r.current and _imported_id(r.id, 'queue') <> all (existing),
+        'keep_dead', coalesce(
+          (select q.keep_dead from queue q where q.id = _imported_id(r.id, 'queue') and q.current),
+          r.keep_dead),
+        'created_at', least(r.created_at, _now()),
+        'dead_letter_queue_id', _imported_id(r.dead_letter_queue_id, 'queue'))) n
+    where l.type = 'queue'
+    returning id, current
+  )
+  insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  perform _notify_queue_change(q, dropped => false)
+  from import_id i
+  cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
+  where i.kind = 'queue' and q.id <> all (existing);
+  insert into given_retry_limit
+  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
+  from import_line l
+  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
+  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
+    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
+
+  -- This changes nothing, but rejects a cycle.
+  perform alter_queue(q.name, dead_letter_queue => d.name)
+  from (select distinct l.fields ->> 'queue' from import_line l where l.type = 'queue') i (name)
+  cross join lateral (select * from queue v where v.name = i.name and v.current offset 0) q
+  cross join lateral (
+    select * from queue v where v.id = q.dead_letter_queue_id and v.current offset 0) d;
+  return existing;
+end
+$$;
 
 create or replace function _import_schedule_records()
 returns void
@@ -3460,6 +3564,17 @@ as $$
       ('_now', 'function', '{observer,admin}', '0001', null)
   ) v (name, kind, capabilities, release, route)
 $$;
+
+create or replace function _is_frequent(s schedule, tick timestamptz)
+returns boolean
+language sql
+stable
+return s.misfire <> 'all' and case when s.every is not null then s.every < interval '1 hour'
+  else _next_tick(s.times, null, s.timezone,
+    _next_tick(s.times, null, s.timezone, tick - interval '1 microsecond'))
+    < tick + interval '1 hour' end;
+
+comment on function _is_frequent is 'Private: returns whether a schedule is frequent at a tick, so that the next job soon does the work of a failed one.';
 
 create or replace function _is_maintained_by_others(queue_id bigint)
 returns boolean
@@ -4003,6 +4118,19 @@ return 1::double precision;
 
 comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
 
+create or replace function _max_retry_delay(
+  own_delay interval,
+  own_max_delay interval,
+  settings queue
+)
+returns interval
+language sql
+stable
+return coalesce(own_max_delay, case
+  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
+    and not _has_given_retry_limit(settings.version)
+  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+
 create or replace function _missing_schedules(clock timestamptz)
 returns table (name text, application text, refused_at timestamptz)
 language plpgsql
@@ -4264,6 +4392,7 @@ begin
     '_index_history(regclass)',
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_frequent(schedule,timestamp with time zone)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',
@@ -5574,6 +5703,56 @@ begin
     exit when found;
   end loop;
   return null;
+end
+$$;
+
+create or replace function _reset_queue_settings(settings queue, reset text[])
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  defaults constant jsonb := '{
+    "max_attempts": 25,
+    "visibility_timeout": "30 s",
+    "retry_backoff": "exponential",
+    "retry_factor": 2,
+    "retry_delay": "500 ms",
+    "retry_max_delay": "3 hours",
+    "retry_jitter": "[0.8,1.2]",
+    "expires_in": null,
+    "keep_done": null,
+    "keep_dead": "336 hours",
+    "dead_letter_queue": null,
+    "policy": "standard",
+    "max_running": null,
+    "rate_limit": null,
+    "rate_interval": "1 s",
+    "group_limit": 1,
+    "dead_group": "skip",
+    "notify": true,
+    "max_payload": 1048576
+  }'::jsonb;
+  unknown text collate "default";
+begin
+  select r into unknown
+  from unnest(reset) r
+  where r is null or not (defaults ? r or r = 'retry_for' or r = any (_queue_option_names()))
+  limit 1;
+  if found then
+    raise exception 'no such setting'
+      using errcode = '22023',
+        detail = format('reset names "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the names of alter_queue''s arguments.');
+  end if;
+  if 'dead_letter_queue' = any (reset) then
+    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
+  end if;
+  return jsonb_populate_record(settings, (
+    select jsonb_object_agg(d.key, d.value)
+    from jsonb_each(defaults) d
+    where settings.id is null or d.key = any (reset)));
 end
 $$;
 
@@ -7965,6 +8144,109 @@ begin
 end
 $$;
 
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+  limit_is_given boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
+begin
+  perform _check_caller('alter_queue');
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    linking => dead_letter_queue is not null);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options,
+      coalesce(expires_in, (_reset_queue_settings(before, reset)).expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  elsif options -> 'retry_for' = 'null' or 'retry_for' = any (reset) then
+    reset := reset || '{max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter}'::text[];
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  limit_is_given := retry_max_delay is not null
+    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and sets_group_rate then
+    perform _wake_groups(before, null);
+  end if;
+  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
+  then
+    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  insert into given_retry_limit select updated.version where limit_is_given;
+  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
+    delete from throttle t where t.ctid = any (array(
+      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _wake_groups(updated, null);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
+end
+$$;
+
 comment on function alter_queue is $comment$
 Changes the settings of a queue.
 
@@ -8274,7 +8556,7 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  insert into given_retry_limit select created.version where retry_max_delay is not null;
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
@@ -8293,14 +8575,14 @@ Arguments:
   queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
     with `pgq.`.
   max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
-    5.
+    25. With the default delays, a failing job is then retried for more than a day.
   visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
   retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
+    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -10712,6 +10994,26 @@ begin
 end
 $$;
 
+comment on function retry_window is $comment$
+Returns how long a queue keeps retrying a job that always fails.
+
+This is the time from the first attempt to the job's death, if every attempt starts when it is due
+and fails at once. The row has the sum of the retry delays under the queue's current settings, with
+the lowest, the mean and the highest jitter.
+
+Each value is limited to `expires_in` and to 9007199254740 ms. Above 1000 attempts, the sum is
+accurate to 1%.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select shortest, mean, longest from pgq_sql.retry_window('emails');
+  -- 25:14:26.8 | 31:33:03.5 | 37:51:40.2
+$comment$;
+
 create or replace function save_retry_state(
   job_id bigint,
   token bigint,
@@ -10998,6 +11300,10 @@ omitted arguments return to their defaults, and a pause is kept, except that of 
 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
+
+A schedule is *frequent* at a tick if the next tick is less than an hour later, and `misfire` is not
+`all`. That tick's job has at most 5 attempts, unless the schedule sets `max_attempts` or
+`retry_for`. If the queue keeps dead jobs forever, the job's `keep_dead` defaults to 14 days.
 
 Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
 whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
@@ -11955,6 +12261,10 @@ begin
   end if;
 end
 $$;
+
+comment on table given_retry_limit is
+  'Versions of queue settings whose retry_max_delay is not a default. Inserted by create_queue, '
+  'alter_queue and import_jobs.';
 
 comment on table group_throttle is 'Usage of group rates. Written by claims.';
 

@@ -227,6 +227,16 @@ select enqueue('child', '"near"', options => '{"max_run_time": "1 s"}');
 select is(pg_temp.report('child', 'crash', 'crash', 'crash', 'crash'),
   'retried retried retried dead', 'a crash counts in a lease that ends at max_run_time');
 
+select enqueue('child', '"old"', dedup_key => 'k', dedup_mode => 'replace');
+select pg_temp.report('child', 'crash', 'crash', 'crash'), pg_temp.pass('10 min');
+select job_id as old, token from claim('child', 'w') \gset
+select enqueue('child', '"new"', dedup_key => 'k', dedup_mode => 'replace');
+select is(
+  (select outcome from settle_and_claim('{}', 'w', 0, array[:old::bigint],
+    array[:token::bigint], '{crash}')),
+  'cancelled', 'a job that has a successor is cancelled at the limit');
+select is((select payload from pop('child')), '"new"', 'and its successor runs');
+
 select count(*) from sweep();
 select results_eq($$ select crashes from crash_count where job_id = pg_temp.id('g') $$, array[3],
   'a sweep keeps only the latest count of a job');

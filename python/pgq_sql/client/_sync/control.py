@@ -71,7 +71,7 @@ class Controlling(BaseClient):
             queue: The name, 1 to 100 ASCII letters, digits or the characters `_-.:/`. It must not
                 start with `pgq.`.
             max_attempts: The maximum number of attempts of a job, including the first. The default
-                is 5.
+                is 25, which with the default delays last for more than a day.
             retry_for: Retry a failing job for at least this long. It chooses `max_attempts` and the
                 retry settings that the call does not give.
             max_crashes: A job is dead when it has crashed this many times in a row, even if it has
@@ -83,7 +83,7 @@ class Controlling(BaseClient):
             retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential` (the default).
             retry_factor: The growth factor of exponential backoff, 1 to 1000. The default is 2.
             retry_delay: The delay before the first retry. The default is 0.5 seconds.
-            retry_max_delay: The longest retry delay, before jitter. The default is 5 minutes or the
+            retry_max_delay: The longest retry delay, before jitter. The default is 3 hours or the
                 job's `retry_delay`, whichever is longer.
             retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10. The
                 default is `(0.8, 1.2)`.
