@@ -20,6 +20,9 @@ declare
   subject job;
   crash crash_count;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('report_outage');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
   for lease in
     select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1, 2

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(59);
+select plan(61);
 select setseed(0);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
