@@ -1,4 +1,4 @@
--- dead_purge: when dead jobs with their own keep_dead are deleted.
+-- dead_purge: when expired jobs, and dead jobs with their own keep_dead, are deleted.
 --
 -- A job that blocks its group or is kept forever has no row. The time is not a column of
 -- job_retention, because an update at the job's death could wait for a sweep. It is not exported.

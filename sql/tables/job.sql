@@ -13,6 +13,10 @@
 -- The predicate of job_claim is true for every row, but only statements that repeat it can use the
 -- index. Otherwise `id = any (ids)`, planned on a nearly empty table, could scan the whole index.
 --
+-- A job without its own on_dead gets the value `declared` with its first declared child. That value
+-- acts as cancel, and is removed when the job becomes runnable. A child that the handler adds later
+-- therefore has the default, run.
+--
 -- There is no foreign key to queue, because each enqueue would lock the queue's row. There are no
 -- check constraints, because each writing statement would parse them again.
 create table job (

@@ -3,6 +3,8 @@
 -- A transaction that ends a job skips locked rows when it unparks others. The lock holder, such as
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
 -- therefore retries once a second. Rows are never updated, and the table is usually empty.
+--
+-- A row with only a job_id also makes maintenance review that job; see _defer_reviews.
 create table passed_over (
   queue_id bigint not null,
   group_key text collate "C",

@@ -42,4 +42,29 @@ where not _is_subscriber() and j.id = any (array(
   where _is_predecessor_link(l.child, l.result)
     and not exists (select from link k where k.job_id = l.job_id and k.on_id <> l.on_id)));
 
+-- Release 0012 does not know on_dead = 'declared', never ends the retention of a job that is kept
+-- for its cause, and has rows of dead_purge only for jobs with their own keep_dead.
+do $$
+declare
+  waiting constant bigint[] :=
+    array(select distinct l.job_id from link l where not _is_subscriber());
+begin
+  update job j set on_dead = 'cancel' where j.id = any (waiting) and j.on_dead = 'declared';
+  if exists (select unnest(waiting) except select j.id from job j where j.id = any (waiting)) then
+    update dead_job d set on_dead = 'cancel' where d.id = any (waiting) and d.on_dead = 'declared';
+  end if;
+  update job j set payload = jsonb_set(j.payload, '{restore_data,on_dead}', '"cancel"')
+  where j.id = any (waiting)
+    and _is_dead_letter(j.payload) and j.payload #>> '{restore_data,on_dead}' = 'declared';
+  update done_job d set restore_data = d.restore_data || '{"on_dead": "cancel"}'
+  where d.restore_data ->> 'on_dead' = 'declared' and not _is_subscriber();
+  update done_job d
+  set keep_until = greatest(d.done_at + (d.restore_data ->> 'keep_done')::interval, _now() + (
+    select least(q.keep_dead, _longest_duration())
+    from queue q where q.id = d.queue_id order by q.current desc, q.version desc limit 1))
+  where d.id = any (waiting) and d.keep_until = _until_cause_ends();
+  delete from dead_purge p
+  where not exists (select from job_retention r where r.job_id = p.job_id) and not _is_subscriber();
+end $$;
+
 -- At the next downgrade.

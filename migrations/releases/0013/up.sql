@@ -143,3 +143,44 @@ begin
       'retries, call alter_queue with max_attempts => 5 and retry_max_delay => ''5 min''',
       array_to_string(names, '", "')))::text, true);
 end $$;
+
+-- The default of keep_dead was 14 days, which cannot be told from an equal explicit value. Only a
+-- queue's current version decides how long dead jobs stay, so the change needs no new version.
+do $$
+declare
+  ids bigint[];
+  names text[];
+  causes bigint[];
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with changed as (
+    update queue q set keep_dead = _longest_duration()
+    where q.current and q.keep_dead = interval '14 days'
+    returning q.id, q.name
+  )
+  select array_agg(c.id), array_agg(c.name order by c.name) into ids, names from changed c;
+  if ids is not null then
+    perform _schedule_dead_purges(array(
+      select d.id from dead_job d
+      where d.queue_id = any (ids) and d.reason in ('expired', 'parent died')
+      order by d.id
+      for update));
+    perform set_config('pgq_install.warnings', array_append(
+      current_setting('pgq_install.warnings')::text[],
+      format('these queues now keep dead jobs forever instead of 14 days: "%s". To undo that, call '
+        'alter_queue with keep_dead => ''14 days''', array_to_string(names, '", "')))::text, true);
+  end if;
+
+  -- The jobs that a stored death has cancelled now stay as long as it does.
+  causes := array(select distinct l.on_id from link l where l.outcome = 'dead');
+  if causes <> '{}' then
+    causes := array(
+      select c.id from unnest(causes) c (id)
+      where exists (select from dead_job d where d.id = c.id) or _letter_of(c.id) is not null);
+    update done_job d set keep_until = greatest(d.keep_until, _until_cause_ends())
+    where d.id = any ((select _cancelled_dependents(causes))::bigint[])
+      and _own_keep_dead(d.id, d.redrives) is null;
+  end if;
+end $$;

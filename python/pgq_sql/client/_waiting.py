@@ -10,31 +10,19 @@ from datetime import timedelta
 from typing import Any, Protocol
 
 from ..errors import InvalidArgument, JobCancelled, JobFailed, ResultNotKept, WaitTimeout
-from ..models import ChildCount, JobResult
+from ..models import JobResult
 
 MIN_PAUSE, MAX_PAUSE = 0.005, 0.5
 
 
-class EndObserver(Protocol):
-    """Collects what the running handler has seen of the ends of other jobs."""
-
-    ended_jobs: set[int]
-    counted_parents: set[int]
-
-
-end_observer: ContextVar[EndObserver | None] = ContextVar("pgq_sql.end_observer", default=None)
+seen_ends: ContextVar[set[int] | None] = ContextVar("pgq_sql.seen_ends", default=None)
+"""Collects the jobs whose end the running handler has seen."""
 
 
 def report_ended(job_ids: Iterable[int]) -> None:
     """Tell the worker, if it has asked, that the caller knows the outcomes of these jobs."""
-    if observer := end_observer.get():
-        observer.ended_jobs.update(job_ids)
-
-
-def report_child_counts(counts: Iterable[ChildCount]) -> None:
-    """Tell the worker, if it has asked, which parents the caller knows to have no child left."""
-    if observer := end_observer.get():
-        observer.counted_parents.update(one.job_id for one in counts if not one.unfinished)
+    if (seen := seen_ends.get()) is not None:
+        seen.update(job_ids)
 
 
 class WaitHook(Protocol):

@@ -55,7 +55,5 @@ def require_running() -> tuple[HeldJob, Clients]:
 
 
 def _with_client(job: HeldJob, client: object) -> dict[str, Any]:
-    from ..worker._job._held_job import stored_field
-
-    values = {one.name: stored_field(job, one.name) for one in fields(job)}
+    values = {one.name: getattr(job, one.name) for one in fields(job)}
     return values | {"_context": values["_context"]._replace(client=client)}

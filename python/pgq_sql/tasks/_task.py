@@ -333,7 +333,8 @@ class Task(Generic[P, R, T]):
 
         `children` are calls of any tasks, which may have children of their own. An enqueue adds the
         whole tree atomically through this task's client, and the job runs after its children have
-        finished. If there are none, it is an ordinary job.
+        finished. If there are none, it is an ordinary job. If one fails, the job is cancelled
+        until that child is redriven, unless `on_dead` says otherwise.
 
         `on_failure` replaces that of the task, and None removes it. `max_attempts` discards the
         task's `retry_for`, and the reverse. Pass both to combine them.

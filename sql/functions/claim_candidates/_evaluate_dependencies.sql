@@ -39,7 +39,8 @@ begin
   end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
+    children = (select count(*) from link l where l.job_id = j.id and l.child),
+    on_dead = nullif(j.on_dead, 'declared')
   where j.id = any (locked)
     and not _is_parked(j.turn)
     and j.run_at < 'infinity'

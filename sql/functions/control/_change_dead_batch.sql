@@ -77,8 +77,7 @@ begin
     return query select unnest(rejected), outcome;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(members));
   else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);

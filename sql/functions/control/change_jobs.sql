@@ -102,10 +102,10 @@ begin
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay', 'discard') and not cascade
+    where action = 'discard'
     union all
     select * from _redrive_with_dependents(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay') and cascade
+    where action in ('redrive', 'replay')
   ) c (id, result) using (id)
   order by id;
 end
@@ -116,6 +116,10 @@ Applies an action to the next batch of the jobs that match a filter.
 
 Returns one row per job, in id order, including other members of a tree that is cancelled or
 redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+`redrive` and `replay` also restore the jobs that `on_dead` has cancelled, as the function `redrive`
+does. Those get the outcome `restored`, even if they are held for another failed job. The result
+lists about 1,000 of them, and omits those that are left to maintenance.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
@@ -139,10 +143,8 @@ Arguments:
     selects the ids above AFTER and up to LAST.
   n: How many matching jobs to select, at least 1.
   dry_run: Whether to return the rows without locking or changing any job.
-  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
-    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
-    1,000 of them. Other actions require false.
+  cascade: Whether `cancel` includes descendants that do not match. `redrive` and `replay` ignore
+    it, and other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 

@@ -1,6 +1,6 @@
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row; as _delete_side_rows and _record_discarded_jobs.
+-- Locks:  the history row; as _delete_side_rows, _record_discarded_jobs and _review_dependents.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -13,6 +13,9 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  was_cancelled constant boolean :=
+    exists (select from done_job d where d.id = job_id and d.restore_data ? 'cause');
 begin
   perform _check_caller('discard_done');
   if not _delete_done_job(job_id) then
@@ -20,6 +23,7 @@ begin
   end if;
   perform _delete_side_rows(array[job_id]);
   perform _record_discarded_jobs(array[job_id]);
+  perform _review_dependents(array[job_id]) where was_cancelled;
   return 'discarded';
 end
 $$;

@@ -1,8 +1,7 @@
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _resolve_key and _insert_restored_job.
+-- Locks:  the history row; as _restore_cancelled_job and _defer_reviews.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
--- Notes:  The history row is locked before the key, so that only one caller reserves the key.
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -16,7 +15,7 @@ set jit = off
 as $$
 declare
   ended done_job;
-  target queue;
+  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -24,29 +23,13 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif _is_superseded(job_id) then
-    return 'duplicate';
   end if;
-
-  select * into target from queue q where q.id = ended.queue_id and q.current;
-  if not found then
-    raise exception 'cannot restore a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', job_id),
-        hint = 'Enqueue its payload into another queue.';
+  outcome := _restore_cancelled_job(ended);
+  -- A redrive finds the jobs that were cancelled after this one only while this one is cancelled.
+  if outcome <> 'duplicate' and ended.restore_data ? 'cause' then
+    perform _defer_reviews(_cancelled_for(array[job_id]));
   end if;
-  if ended.dedup_key is not null then
-    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
-      return 'duplicate';
-    end if;
-    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
-  end if;
-  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
-  if _cancelled_by(ended.restore_data) is null then
-    perform _warn_of_repeated_work(array[job_id]);
-  end if;
-  perform _delete_done_job(job_id);
-  return _insert_restored_job(ended);
+  return outcome;
 end
 $$;
 
@@ -58,8 +41,8 @@ A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+have returned. Maintenance then restores the jobs that were cancelled because of it. Any other job
+that had children or unmet dependencies is suspended until `resume`, and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a

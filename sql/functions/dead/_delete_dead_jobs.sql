@@ -1,7 +1,7 @@
 -- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
 -- returns their number.
 --
--- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
+-- Locks:  as _delete_side_rows and _review_within_budget. The caller has locked the dead jobs.
 -- Raises: nothing.
 -- Notes:  The budget is charged the stored size, because a deletion does not decompress.
 create or replace function _delete_dead_jobs(ids bigint[])
@@ -39,6 +39,7 @@ begin
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
   return cardinality(ids)::bigint;
 end
 $$;

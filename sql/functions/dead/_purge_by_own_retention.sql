@@ -1,9 +1,10 @@
--- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
--- and returns their number.
+-- _purge_by_own_retention: deletes up to n dead jobs of a queue whose row of dead_purge is due, and
+-- returns their number.
 --
 -- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
 -- Raises: nothing.
--- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
+-- Notes:  A row is outdated if its job was redriven or deleted while the row was locked. The row of
+--         an expired job without its own keep_dead applies only if the queue's is forever.
 create or replace function _purge_by_own_retention(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -16,6 +17,9 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  is_forever constant boolean := (
+    select q.keep_dead >= _longest_duration()
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
   ids bigint[];
   outdated tid[];
 begin
@@ -24,7 +28,10 @@ begin
   into ids, outdated
   from (
     select p.ctid, p.job_id, exists (
-      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+      select from dead_job d
+      where d.id = p.job_id and coalesce(d.redrives, 0) = p.redrives
+        and (is_forever or _own_keep_dead(d.id, d.redrives) is not null)
+      offset 0) as applies
     from dead_purge p
     where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
     order by p.purge_at
@@ -44,7 +51,7 @@ begin
     from dead_job d
     where d.id = any (ids)
       and not d.blocks
-      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+      and clock - d.dead_at > coalesce(_own_keep_dead(d.id, d.redrives), _keep_unwanted())
     for update skip locked));
 end
 $$;

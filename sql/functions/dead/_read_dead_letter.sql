@@ -46,7 +46,7 @@ begin
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
-  perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
+  perform _check_choice('on_dead', nullif(saved.on_dead, 'declared'), '{run,cancel,hold}');
 
   if letter ? 'restore_data' then
     had := _letter_settings(letter, origin);

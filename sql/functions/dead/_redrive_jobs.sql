@@ -66,8 +66,7 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(ids));
     return;
   end if;
 

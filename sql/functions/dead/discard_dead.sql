@@ -1,6 +1,6 @@
 -- discard_dead: deletes dead jobs and unblocks their groups.
 --
--- Locks:  as _lock_dead_jobs, _unpark_group_jobs and _delete_side_rows.
+-- Locks:  as _lock_dead_jobs, _unpark_group_jobs, _delete_side_rows and _review_dependents.
 -- Raises: as _lock_dead_jobs.
 create or replace function discard_dead(
   dead_ids bigint[] default null,
@@ -32,6 +32,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end
 $$;
@@ -40,6 +41,9 @@ comment on function discard_dead is $comment$
 Permanently deletes dead jobs.
 
 Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+The jobs that `on_dead` has cancelled because of them are deleted too, unless another dead job or
+their `keep_done` keeps them.
 
 A role with `control` but not `admin` must pass `dead_ids`.
 

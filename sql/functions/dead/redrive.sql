@@ -1,7 +1,8 @@
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
 -- Locks:  for dead_ids, as _lock_dead_members and _lock_dead_jobs; for a queue, as
---         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs.
+--         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs and
+--         _restore_dependents.
 -- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null; the warning 01JQ1.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
@@ -25,6 +26,7 @@ as $$
 declare
   members bigint[];
   ids bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
@@ -49,12 +51,14 @@ begin
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
   ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
+  returning_jobs := _member_jobs(ids);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
   from unnest(ids) with ordinality u (id, ordinal)
   full join letters l on l.letter_id = u.id
   order by u.ordinal;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -65,6 +69,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
+
+The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
+wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
+the result. The call warns of those that cannot return, for example because their dedup key is held.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If

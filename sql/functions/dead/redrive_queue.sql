@@ -1,6 +1,7 @@
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
+-- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees, _redrive_jobs and
+--         _restore_dependents.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run; the
 --         warning 01JQ1.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs.
@@ -25,6 +26,7 @@ declare
   clock constant timestamptz := _now();
   selected bigint[];
   members bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive_queue');
   perform _check_not_null('dry_run', dry_run);
@@ -72,6 +74,7 @@ begin
         detail = 'the selected dead letters belong to trees that another transaction has locked',
         hint = 'Omit n, or repeat the call later.';
   end if;
+  returning_jobs := _member_jobs(members);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -79,6 +82,7 @@ begin
   left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
   where r.letter_id is not null
   order by 1;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -88,7 +92,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
-tree stay if they are claimed or suspended, or if their queue cannot accept them.
+tree stay if they are claimed or suspended, or if their queue cannot accept them. The jobs that
+`on_dead` has cancelled are restored as in `redrive`.
 
 The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
 all of them, it warns that later ones may be left.

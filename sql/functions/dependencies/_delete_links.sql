@@ -2,7 +2,8 @@
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
 -- Raises: nothing.
--- Notes:  For a dead letter, it also deletes the links of the job that died.
+-- Notes:  For a dead letter, it also deletes the links of the job that died. No redrive can then
+--         restore the jobs that this death has cancelled, so maintenance reviews them.
 create or replace function _delete_links(ids bigint[])
 returns void
 language plpgsql
@@ -22,6 +23,7 @@ begin
       returning l.on_id, l.child, l.outcome
     )
     select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+    perform _defer_reviews(_cancelled_for(ids)) where ids is not null;
   end loop;
 end
 $$;

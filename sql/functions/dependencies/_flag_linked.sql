@@ -23,7 +23,7 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
-      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- A running parent that a wait woke early keeps children = 0, which a retry needs.
       -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
@@ -35,6 +35,13 @@ declare
           order by l.job_id desc, -l.on_id desc
           limit 1
         ) l
+        offset 0)
+      -- A running parent that gains only a dependent stays evaluated, or it would run again.
+      and not exists (
+        select from job j
+        where j.id = u.id and case when j.children > 0 and j.lease_until is not null then (
+          select count(*) = j.children and count(l.outcome) = j.children
+          from link l where l.job_id = j.id and l.child) end
         offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));

@@ -1,6 +1,6 @@
 -- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
--- Locks:  as _attach_children and _add_dependencies.
+-- Locks:  as _attach_children and _add_dependencies; the parent of a first declared child.
 -- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent.
 -- Notes:  A replaced job keeps its parent and its dependents. Its own dependencies are replaced.
 create or replace function _link_new_jobs(
@@ -42,6 +42,11 @@ begin
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
     perform _attach_children(ids, _link_new_jobs.parent_id);
+    -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
+    update job j
+    set on_dead = 'declared'
+    where j.id = _link_new_jobs.parent_id and j.on_dead is null
+      and (j.token = 0 or _tree_node() <> 'tree');
   end if;
   if cardinality(depends_on) > 0 then
     perform _add_dependencies(ids, depends_on);

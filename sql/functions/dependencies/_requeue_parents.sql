@@ -1,7 +1,7 @@
--- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
+-- _requeue_parents: reinserts acked jobs that have new children, and returns the other jobs.
 --
 -- Locks:  as _reinsert_parents.
--- Raises: nothing. Warns of a job whose new children all ended before its ack, which is final.
+-- Raises: nothing.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
 create or replace function _requeue_parents(acked job[])
@@ -16,39 +16,17 @@ set jit = off
 as $$
 declare
   parents constant bigint[] := array(
-    select distinct l.job_id
-    from link l
-    where l.job_id = any (array(select a.id from unnest(acked) a))
-      and l.child
-      and l.outcome is null
-    union
-    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
-    -- during that run.
     select a.id
     from unnest(acked) a
-    where case
-      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
-      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
-    end);
-  final_parent constant bigint := (
-    select min(a.id)
-    from unnest(acked) a
-    where case when a.children is null and a.id <> all (parents) then
-      exists (select from link l where l.job_id = a.id and l.child offset 0)
-        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
-        and not exists (
-          select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
-    end);
+    -- job.children counts the children that had ended before the run, or before its last wait for
+    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
+    where (
+      select count(*) > coalesce(a.children, 0) or bool_or(l.outcome is null)
+      from link l where l.job_id = a.id and l.child));
   acked_job job;
   ended job[] := array[]::job[];
   again job[] := array[]::job[];
 begin
-  if final_parent is not null then
-    raise warning 'the job does not run again, because its new children ended before its ack'
-      using errcode = '01JQ1',
-        detail = format('job %s', final_parent),
-        hint = 'Add the children in the transaction that acks the job.';
-  end if;
   if cardinality(parents) = 0 then
     return acked;
   end if;

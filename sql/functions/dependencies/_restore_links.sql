@@ -28,7 +28,7 @@ begin
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead = 'cancel', not l.child)
+      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id

@@ -37,7 +37,7 @@ begin
         format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
       return;
     elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
-      -- The failure matters unless on_dead is run, which is the default for a child.
+      -- The failure matters unless on_dead is run, which null means for a child.
       failed_id := coalesce(failed_id, edge.on_id);
     end if;
   end loop;

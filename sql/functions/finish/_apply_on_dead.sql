@@ -1,6 +1,6 @@
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
--- Locks:  the job rows (SKIP LOCKED); as _cancel_dependent.
+-- Locks:  the job rows and a failed link of each (SKIP LOCKED); as _cancel_dependent.
 -- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
@@ -39,6 +39,12 @@ begin
       perform _unpark_group_jobs(array[_cleanup_item(
         dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
+      -- A redrive changes this link before it looks for cancelled jobs. With the lock, either the
+      -- redrive sees this cancellation, or the job stays live.
+      perform from link l
+      where l.job_id = dependent.id and -l.on_id = -failed_id and l.outcome <> 'acked'
+      for share skip locked;
+      continue when not found;
       perform _cancel_dependent(dependent, failed_id);
     end if;
   end loop;

@@ -2,9 +2,8 @@
 --
 -- Locks:  as _clean_up_jobs.
 -- Raises: nothing.
--- Notes:  Nobody asked for this cancellation, so history keeps the job at least as long as a dead
---         job, together with the cause. Its links stay for restore_job, until _repair_job_links
---         finds that the history has expired.
+-- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
+--         undo its cause, and at least for its keep_done. Its links stay as long as its history.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -27,10 +26,10 @@ begin
       dependent.awaited)],
     null, array[dependent.id], errors => array[cause]);
   select * into ended from _history_row(dependent, 'cancelled', null, clock);
-  ended.keep_until := greatest(ended.keep_until, clock + coalesce(
-    _own_keep_dead(dependent.id, dependent.redrives),
-    (select q.keep_dead from queue q where q.id = ended.queue_id and q.current),
-    (select q.keep_dead from queue q where q.version = dependent.settings)));
+  ended.keep_until := greatest(ended.keep_until, coalesce(
+    clock + _own_keep_dead(dependent.id, dependent.redrives),
+    _cause_kept_until(dependent.id),
+    clock + _keep_without_cause(ended.queue_id)));
   ended.restore_data := ended.restore_data
     || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
   insert into done_job values (ended.*);

@@ -42,7 +42,7 @@ begin
   -- uncommitted producer may depend on the job without having flagged it yet.
   if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
-    -- An acked job with unfinished children does not end. It runs again after them.
+    -- An acked job with new children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then

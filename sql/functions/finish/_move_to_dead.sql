@@ -27,7 +27,7 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  with_side_rows bigint[];
+  to_schedule bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -99,7 +99,8 @@ begin
     array_agg(r.settings),
     array_agg(r.error order by r.id),
     -- redrives is also the flag for side rows; see _has_side_rows.
-    array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
+    array_agg(r.id) filter (where r.dlq_id is null
+      and (r.redrives is not null or _move_to_dead.reason in ('expired', 'parent died'))),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -108,7 +109,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, to_schedule, hooked, items, letter_ids, old_ids
   from removed r;
 
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
@@ -119,12 +120,12 @@ begin
     from unnest(hooked) h;
   end if;
 
-  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
+  -- Count the deaths, and schedule the deletions that the queue's keep_dead does not decide.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if with_side_rows is not null then
-    perform _schedule_dead_purges(with_side_rows);
+  if to_schedule is not null then
+    perform _schedule_dead_purges(to_schedule);
   end if;
 
   -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.

@@ -12,7 +12,7 @@ return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
   jsonb_strip_nulls(jsonb_build_object(
     'expires_in', case when payload #> '{restore_data,own}' ? 'expires_in'
       then payload #>> '{restore_data,expires_in}' end,
-    'on_dead', payload #>> '{restore_data,on_dead}',
+    'on_dead', nullif(payload #>> '{restore_data,on_dead}', 'declared'),
     'keep_done', payload #>> '{options,keep_done}',
     'keep_dead', payload #>> '{options,keep_dead}',
     'max_run_time', payload #>> '{options,max_run_time}',

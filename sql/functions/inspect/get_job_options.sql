@@ -45,7 +45,9 @@ begin
   from dead_job d where d.id = job_id
   union all
   select d.outcome, d.settings, d.redrives,
-    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    -- A job that on_dead has cancelled is kept beyond its keep_done.
+    case when d.restore_data ? 'cause' then (d.restore_data ->> 'keep_done')::interval
+      else least(d.keep_until, d.done_at + _longest_duration()) - d.done_at end,
     (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
     _letter_options(d.payload)
   from done_job d where d.id = job_id and d.keep_until > clock;
@@ -56,7 +58,7 @@ begin
 
   options := jsonb_build_object(
     'expires_in', justify_hours(stored.expires_in),
-    'on_dead', stored.on_dead,
+    'on_dead', nullif(stored.on_dead, 'declared'),
     'keep_done', (
       select justify_hours(coalesce(stored.keep_done, '0'))
       from queue q

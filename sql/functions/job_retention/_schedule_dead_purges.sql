@@ -1,8 +1,9 @@
--- _schedule_dead_purges: records when those of the given dead jobs that have their own keep_dead
--- are deleted.
+-- _schedule_dead_purges: records when those of the given dead jobs that have their own keep_dead,
+-- or have expired, are deleted.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
 -- Raises: nothing.
+-- Notes:  The queue's keep_dead can change, so _purge_by_own_retention tests it for an expired job.
 create or replace function _schedule_dead_purges(ids bigint[])
 returns void
 language plpgsql
@@ -17,8 +18,10 @@ begin
   insert into dead_purge (job_id, redrives, queue_id, purge_at)
   select d.id, d.redrives, d.queue_id, d.dead_at + d.keep_dead
   from (
-    select x.id, x.redrives, x.queue_id, x.dead_at, x.blocks,
-      _own_keep_dead(x.id, x.redrives) as keep_dead
+    select x.id, coalesce(x.redrives, 0) as redrives, x.queue_id, x.dead_at, x.blocks,
+      coalesce(_own_keep_dead(x.id, x.redrives), case
+        when x.reason = 'expired' or x.reason = 'parent died' and _died_of_expiry(x.id)
+        then _keep_unwanted() end) as keep_dead
     from dead_job x
     where x.id = any (ids)
     offset 0

@@ -24,7 +24,8 @@ begin
   for i in 1..100 loop
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
-        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+        (k.is_live or k.outcome <> 'acked')
+          and coalesce(j.on_dead in ('cancel', 'declared'), not k.child)
           and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member

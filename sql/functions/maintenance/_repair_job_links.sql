@@ -107,6 +107,16 @@ begin
           select from link l
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
+    -- As a safeguard, review some jobs that are kept for a cause that has returned or is deleted. A
+    -- deletion does not see a concurrent cancellation, and drop_queue deletes deferred reviews.
+    perform _defer_reviews(array(
+      select g.id
+      from unnest(gone[1:100]) g (id)
+      where case when exists (
+          select from done_job d
+          where d.id = g.id and d.keep_until = _until_cause_ends() offset 0)
+        then _cause_kept_until(g.id) is distinct from _until_cause_ends() end
+        and g.id not in (select p.job_id from passed_over p where p.job_id is not null)));
   end if;
   -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then

@@ -77,8 +77,8 @@ begin
     raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
       using errcode = '01JQ1',
         detail = format('job %s', existing.holder),
-        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
-          'failed job with discard_dead and the cancelled one with discard_done.';
+        hint = 'Redrive the failed job, which restores this one. To start again, first remove the '
+          'failed job with discard_dead, and this one with discard_done if history keeps it.';
   elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(u.id)
     from unnest(coalesce(pending, array[existing.holder])) u (id);

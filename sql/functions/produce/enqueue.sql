@@ -148,12 +148,11 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them. If they all end before its ack, the job ends with a warning, so
-    prefer `wait_for_children`.
+    then runs again after them, even if they end before its ack. See also `wait_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
     is replayed, so naming one raises a warning.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
-    or `hold`. Null means `run` for children and `cancel` for dependencies.
+    or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 

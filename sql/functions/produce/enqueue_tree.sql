@@ -89,6 +89,8 @@ A parent runs after its children have ended, and reads their outcomes with `chil
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
 outcome of a node is `existing`, its descendants are skipped.
 
+If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
+
 Arguments:
   tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
     objects. A child without a `queue` uses its parent's. Only the root may have a `parent_id`.

@@ -20,7 +20,7 @@ declare
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
     "keep_done": null,
-    "keep_dead": "336 hours",
+    "keep_dead": "9007199254740 ms",
     "dead_letter_queue": null,
     "policy": "standard",
     "max_running": null,

@@ -106,7 +106,8 @@ Arguments:
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
   keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
-  keep_dead: How long dead jobs are kept. Null means 14 days.
+  keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
+    expired is still deleted after 14 days, with the descendants that died with it.
   dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
   policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
     `exclusive`, as the view `queues` describes them. Null means `standard`.

@@ -22,6 +22,7 @@ as $$
 #variable_conflict use_variable
 declare
   held job;
+  added bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('rerun_for_children');
@@ -33,11 +34,13 @@ begin
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     return _lost_or_gone(job_id);
-  elsif not exists (
-    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
-    except
-    select unnest(seen))
-  then
+  end if;
+  added := array(
+    select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known);
+  if not exists (select unnest(added) except select unnest(seen)) then
+    -- A parent that a wait woke early has children = 0, and runs again in any case.
+    perform _mark_evaluated(job_id, known + cardinality(added))
+    where added <> '{}' and held.children is null;
     return 'none';
   end if;
   delete from job j where j.id = job_id;
@@ -49,17 +52,16 @@ end
 $$;
 
 comment on function rerun_for_children is $comment$
-Acks a run that has added children, so that the job runs again even if they have already ended.
+Decides whether a run that has polled its new children must be repeated.
 
-Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
-apart. New handlers should use `wait_for_children` instead.
+A job that adds children runs again after them. A handler that waits for them by polling would
+therefore never end. If `seen` has all of the new children, this call makes the next `ack` final.
+Otherwise it acks the job, which then runs again. New handlers should use `wait_for_children`.
 
-The Python worker calls it if a handler has read `job.children`, except for a batch. To avoid the
-second run, call `child_results` after the children have ended. Such a handler should add its
-children in `job.transaction()` or `batch.transaction()`, so that a failed run leaves none behind.
+The Python worker calls it, except for a batch, if a handler has seen the end of any job through
+`child_results`, `wait`, `get_result` or `get_job`.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
-as in `ack`.
+Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
   job_id: The job, as `claim` returned it.

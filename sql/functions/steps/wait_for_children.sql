@@ -50,13 +50,11 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
-    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
+    -- No prerequisite is left to wait for.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
-    update job j
-    set children = total, turn = case when j.group_key is not null then j.turn end
-    where j.id = job_id and total > 0 and j.children is distinct from total;
     children := coalesce(children, total);
+    -- A replayed wait does not cover later children, however early they have ended.
+    perform _mark_evaluated(job_id, total) where children = total and total > 0;
     select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
     from save_step(job_id, token, name, to_jsonb(children)) s;
   elsif children is not null and not exists (

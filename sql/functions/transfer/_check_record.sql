@@ -36,7 +36,7 @@ begin
       when j.keep_done < '0' then 'keep_done'
       when not isfinite(j.enqueued_at) then 'enqueued_at'
       when octet_length(j.group_key) > 1000 then 'group_key'
-      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.on_dead not in ('run', 'cancel', 'hold', 'declared') then 'on_dead'
       when j.parent_id = j.id then 'parent_id'
       when type <> 'job' then null
       when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'

@@ -298,7 +298,7 @@ def replay(order, conn, rng):
 
 def resume_pipelines(order, conn, action, selection):
     """Redrives or replays up to three jobs with their dependents. Returns the replayed letters."""
-    query = "select job_id, outcome from pgq_sql.change_jobs(%s, %s, n => 3, cascade => true)"
+    query = "select job_id, outcome from pgq_sql.change_jobs(%s, %s, n => 3)"
     changes = rows(conn, query, action, json.dumps(selection))
     restored = sum(outcome == "restored" for _, outcome in changes)
     order.history.returns["dependents restored by a cascade"] += restored

@@ -34,17 +34,27 @@ class Checker:
     def _find_aborted(self):
         """Maps jobs that may have been dead-lettered or cancelled to the earliest such time.
 
-        Children and dependents are included, because a cascade is not recorded in the history.
+        Children, dependents and parents are included, because the history does not record what a
+        failure does to them. A job that on_dead cancels has no unfinished children.
         """
+        ended = [(end.sent, end.job_id) for end in self.history.ends if end.outcome != "acked"]
+        ended += [(0.0, job_id) for job_id in self.history.redriven]
+        parents = {job.id: [job.parent] for job in self.history.jobs if job.parent is not None}
+        failed = self._spread(ended, lambda job_id: [job.id for job in self.children[job_id]])
+        return self._spread(
+            [(since, job_id) for job_id, since in failed.items()],
+            lambda job_id: [job.id for job in self.dependents[job_id]] + parents.get(job_id, []),
+        )
+
+    @staticmethod
+    def _spread(todo, affected):
+        """Passes each time on to the jobs that `affected` returns, and keeps the earliest."""
         found = {}
-        todo = [(end.sent, end.job_id) for end in self.history.ends if end.outcome != "acked"]
-        todo += [(0.0, job_id) for job_id in self.history.redriven]
         while todo:
             since, job_id = todo.pop()
             if found.get(job_id, NEVER) > since:
                 found[job_id] = since
-                todo += [(since, job.id) for job in self.children[job_id]]
-                todo += [(since, job.id) for job in self.dependents[job_id]]
+                todo += [(since, other) for other in affected(job_id)]
         return found
 
     def examined(self, queues: tuple[str, ...]) -> dict[str, int]:
@@ -152,7 +162,7 @@ class Checker:
         }
 
     def ran_after_ack(self):
-        """Returns jobs that ran after an ack although no child was unfinished at that ack."""
+        """Returns jobs that ran after an ack although no child was unfinished during that run."""
         return {
             job_id
             for job_id, runs in self.runs.items()
@@ -161,10 +171,15 @@ class Checker:
             if end.outcome == "acked"
             and runs[-1].sent > end.received
             and not any(
-                child.sent < end.received and self.finished_by(child.id) > end.sent
+                child.sent < end.received and self.finished_by(child.id) > self._claim_of(end)
                 for child in self.children[job_id]
             )
         }
+
+    def _claim_of(self, end):
+        """Returns when the latest claim before this end was sent."""
+        runs = self.runs[end.job_id]
+        return max((run.sent for run in runs if run.received <= end.sent), default=end.sent)
 
     def lost(self):
         """Returns jobs that vanished, and parents that did not run again after their children."""

@@ -25,7 +25,9 @@ EQUIVALENT = {
         "due for a sweep either way"
     ),
     "_apply_on_dead/lock/for update skip locked": "_evaluate_dependencies has locked the rows",
-    "_apply_on_dead/wait/skip locked": "_evaluate_dependencies has locked the rows",
+    "_apply_on_dead/wait/skip locked (after j.id for update)": (
+        "_evaluate_dependencies has locked the rows"
+    ),
     "_backlogged_groups/comparison/g.ready > target.group_limit": "examines an extra group",
     "_backlogged_groups/comparison/h.run_at > clock": "examines an extra group",
     "_backlogged_groups/fence/h.lease_until is not null": "examines an extra group",

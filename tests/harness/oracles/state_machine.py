@@ -128,7 +128,7 @@ class QueueMachine(RuleBasedStateMachine):
         elif step == "redrive":
             if variant == 0:  # Otherwise, few runs would have a job that can return.
                 self.control(session, "dead_letter_job", pick)
-            self.redrive(session, pick, cascade=pick % 2 == 1)
+            self.redrive(session, pick)
         elif step == "restore":
             if variant == 0:
                 self.control(session, "cancel", pick)
@@ -263,15 +263,15 @@ class QueueMachine(RuleBasedStateMachine):
         else:
             assert result == state
 
-    def redrive(self, session: Session, pick: int, *, cascade: bool) -> None:
+    def redrive(self, session: Session, pick: int) -> None:
         """Redrives a dead job or replays its dead letter. The job keeps its id."""
         job_id, job = self.pick(session, pick, "dead") or (0, None)
         if job is None or job.ended != "dead":
             return
         if letter_id := scalar(session.conn, "select letter_id from get_result(%s)", job_id):
-            query = "outcome from change_jobs('replay', %s, cascade => %s)"
+            query = "outcome from change_jobs('replay', %s)"
             selection = json.dumps({"ids": [letter_id]})
-            assert self.call(session, "replay", query, selection, cascade) == "replayed"
+            assert self.call(session, "replay", query, selection) == "replayed"
         else:
             query = "outcome from redrive(array[%s::bigint])"
             assert self.call(session, "redrive", query, job_id) == "redriven"

@@ -62,6 +62,26 @@ def test_scenarios(app, tasks, client, tmp_path):
     assert found == EXPECTED
 
 
+def test_a_failed_task_stops_its_typed_parent_until_the_redrive(app, tasks, client):
+    ran = []
+
+    @app.task(name="charge")
+    def charge():
+        ran.append("charge")
+        if len(ran) == 1:
+            raise OSError("the bank is down")
+
+    @tasks.task(queue="default", name="ship")
+    def ship() -> None:
+        ran.append("ship")
+
+    ship.using(children=[charge.prepare()]).enqueue()
+    drain(client, tasks, reraise=False)
+    client.redrive(queue="default")
+    drain(client, tasks)
+    assert ran == ["charge", "charge", "ship"]
+
+
 @pytest.mark.slow
 def test_scenarios_on_celery(tmp_path):
     python = os.environ.get("PGQ_TEST_CELERY_PYTHON")

@@ -1,4 +1,4 @@
-"""Operators see the retries that use no attempt, and the jobs that a redrive leaves cancelled."""
+"""Operators see the retries that use no attempt."""
 
 import html
 import re
@@ -66,28 +66,3 @@ def test_lists_show_the_retries_of_the_celery_adapter(client, conn, database):
     assert pgq_json(database, "jobs")[0]["attempt"] == 0
     with TestClient(create_app(database, auth=lambda _: True)) as browser:
         assert "retry 2" in browser.get("/jobs").text
-
-
-@pytest.mark.parametrize("selection", [["1"], ["--queue", "q"], ["--ids", "1"], ["1", "--cascade"]])
-def test_a_redrive_names_the_jobs_that_stay_cancelled(client, conn, database, selection):
-    client.enqueue("q")
-    client.enqueue("q", depends_on=[1])
-    conn.execute("select pgq_sql.dead_letter(job_id, token) from pgq_sql.claim('q', 'w')")
-    client.claim("q", "w")  # applies on_dead
-
-    note = pgq(database, "redrive", *selection).err
-
-    assert ("pgq restore 2" in note) == ("--cascade" not in selection)
-    if note:
-        pgq(database, "restore", "2")
-    assert client.get_job(2).state == "waiting"
-
-
-def test_a_redrive_names_a_cancelled_parent(client, conn, database):
-    parent, child = client.enqueue_tree(
-        {"queue": "q", "on_dead": "cancel", "children": [{"queue": "q"}]}
-    )
-    conn.execute("select pgq_sql.dead_letter(job_id, token) from pgq_sql.claim('q', 'w')")
-    client.claim("q", "w")  # applies on_dead
-
-    assert f"pgq restore {parent.job_id}" in pgq(database, "redrive", str(child.job_id)).err

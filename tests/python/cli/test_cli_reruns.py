@@ -21,16 +21,13 @@ RISK = "Running a job again does not undo its follow-up job, and"
 
 FORMS = {
     "1 2 3": 3,
-    "1 2 3 --cascade": 3,
     "q": 3,
     "q -n 2": 2,
-    "q --cascade": 3,
     "--ended-within 1h": 3,
     "--ended-within 1h -n 2": 2,
     "--letters dlq": 3,
     "--letters dlq -n 2": 2,
     "--letters dlq -q q": 3,
-    "--letters dlq --cascade -n 2": 2,
 }
 """The arguments of each form of `pgq redrive`, and how many of three jobs it selects."""
 
@@ -133,7 +130,7 @@ def test_another_job_in_the_selection_needs_another_answer(database, client, ope
 
 @pytest.mark.parametrize(
     ("form", "question"),
-    [("2", "Redrive 2 jobs?"), ("2 --cascade", "Redrive 2 jobs and restore 1 job?")],
+    [("2", "Redrive 2 jobs?"), ("--ids 2", "Redrive 2 jobs and restore 1 job?")],
 )
 def test_trees_and_dependents_are_counted(database, client, operator, form, question):
     client.create_queue("refunds")
@@ -148,7 +145,7 @@ def test_trees_and_dependents_are_counted(database, client, operator, form, ques
     assert operator.questions == [f"{RISK} 1 of these jobs has one. {question}"]
 
 
-@pytest.mark.parametrize("form", ["2", "2 --cascade", "--ids 2"])
+@pytest.mark.parametrize("form", ["2", "--ids 2"])
 @pytest.mark.parametrize("observer", [False, True])
 def test_the_control_capability(database, client, role, operator, form, observer):
     kill_three(client)
@@ -172,13 +169,13 @@ def test_on_a_terminal(database, client, answer, code, jobs):
 
 @pytest.fixture
 def dry_runs(monkeypatch):
-    """Records how many jobs each dry run returns, except the one that finds cancelled jobs."""
+    """Records how many jobs each dry run returns."""
     sizes = []
 
     def record(method):
         def call(*args, **kwargs):
             rows = method(*args, **kwargs)
-            if kwargs.get("dry_run") and not kwargs.get("cascade"):
+            if kwargs.get("dry_run"):
                 sizes.append(len(rows))
             return rows
 

@@ -29,7 +29,7 @@ def kill(client, error="timeout", queue="q", **options):
 def orphans(client, n):
     """Return dead jobs whose parent has ended."""
     client.create_queue("parents")
-    parent = client.enqueue("parents", {}).job_id
+    parent = client.enqueue("parents", {}, on_dead="run").job_id
     ids = [kill(client, parent_id=parent) for _ in range(n)]
     (job,) = client.claim("parents", "w")
     client.ack(job.job_id, job.token)
@@ -104,7 +104,7 @@ def test_a_replay_continues_after_a_locked_tree(database, client, monkeypatch):
     monkeypatch.setattr(dead, "BATCH", 2)
     client.create_queue("dlq")
     client.alter_queue("q", dead_letter_queue="dlq")
-    kill(client, parent_id=client.enqueue("q", {}).job_id)
+    kill(client, parent_id=client.enqueue("q", {}, on_dead="run").job_id)
     (parent,) = client.claim("q", "w")
     client.dead_letter(parent.job_id, parent.token)
     later = [kill(client) for _ in range(4)]
@@ -120,7 +120,7 @@ def test_a_replay_continues_after_a_locked_tree(database, client, monkeypatch):
 
 def test_a_locked_tree_behind_an_orphan_fails_the_redrive(database, client):
     orphans(client, 1)
-    parent = client.enqueue("q", {}).job_id
+    parent = client.enqueue("q", {}, on_dead="run").job_id
     child = kill(client, parent_id=parent)
     client.dead_letter_job(parent)
     kill(client)

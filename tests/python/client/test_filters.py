@@ -98,7 +98,7 @@ def test_cancel_requires_matching_descendants_or_cascade(client):
 
 def test_redrive_includes_trees_and_reports_jobs_that_stay_dead(client):
     for queue, parent in ("q", None), ("q", 1), ("q", None), ("q", 3), ("other", None):
-        client.enqueue(queue, {}, parent_id=parent)
+        client.enqueue(queue, {}, parent_id=parent, on_dead="run")
     fail_ready_jobs(client)
     fail_ready_jobs(client, "other")
     client.drop_queue("other", force=True)

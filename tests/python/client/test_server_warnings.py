@@ -4,7 +4,6 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Worker
 from pgq_sql._db import _server_warnings
 from support.client.drivers import DRIVERS, KINDS
 from support.commands.cli import pgq
@@ -52,18 +51,6 @@ def test_replacement_that_deletes_a_signal(client, logged):
     client.enqueue("q", dedup_key="k", dedup_mode="replace")
     (warning,) = logged()
     assert f"signals that the job had not received: job {job.job_id}, signals: 1." in warning
-
-
-def test_a_parent_whose_children_end_before_its_ack(client, logged):
-    def handle(job):
-        client.enqueue("parts", parent_id=job.job_id)
-        assert len(client.pop("parts")) == 1
-
-    client.create_queue("parts")
-    parent = client.enqueue("q")
-    assert Worker(client, {"q": handle}).run(until_idle=True).acked == 1
-    (warning,) = logged()
-    assert f"its new children ended before its ack: job {parent.job_id}." in warning
 
 
 def test_a_parent_that_ran_after_its_children_gets_no_warning(client, logged):

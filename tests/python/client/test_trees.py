@@ -46,7 +46,7 @@ def states(conn):
 
 class TestClient:
     def test_children_and_their_parent(self, client):
-        parent = client.enqueue("q", "p").job_id
+        parent = client.enqueue("q", "p", on_dead="run").job_id
         first = client.enqueue("q", "a", parent_id=parent).job_id
         second, third = client.enqueue_many("q", ["b", "c"], parent_id=parent)
         assert client.child_counts([parent, first]) == [ChildCount(parent, 3, 3, 0, 0)]
@@ -310,7 +310,7 @@ class TestWorker:
             outcomes.extend((child.outcome, child.error) for child in job.child_results())
             return None
 
-        client.enqueue_tree(PIPELINE)
+        client.enqueue_tree({**PIPELINE, "on_dead": "run"})
         report = Worker(client, {"q": handle}).run(until_idle=True)
         assert report == Report(claimed=4, acked=3, dead=1)
         assert outcomes == [("acked", None), ("dead", "too large"), ("acked", None)]

@@ -1,7 +1,6 @@
 """A handler gets its children's results once, whether they end early or late."""
 
 import asyncio
-from dataclasses import replace
 from functools import partial
 
 import psycopg
@@ -241,10 +240,6 @@ def test_a_renewal_after_an_ack_with_conn_does_not_lose_the_parent(mode, client,
 
 async def runs_once(job):
     note(job.job_id, "run")
-    if job.payload == "repr":
-        assert "children=None" in repr(job)
-    elif job.payload != "wait, then read" and job.children:
-        return
     (child_id,) = await resolved(job.step("add", partial(add, job, [1])))
     finish_parts()
     if job.payload == "child_results":
@@ -252,14 +247,14 @@ async def runs_once(job):
     elif job.payload in ("get_result", "get_job"):
         with Client() as client:
             getattr(client, job.payload)(child_id)
-    elif job.payload != "repr":
+    else:
         with Client() as client:
-            note(job.job_id, f"{client.wait(child_id, 0)} {job.children}")
+            client.wait(child_id, 0)
 
 
 @without_children
-def test_a_handler_that_expects_no_second_part_runs_once(mode, client, conn):
-    kinds = ("repr", "child_results", "get_result", "get_job", "wait", "wait, then read")
+def test_a_handler_that_has_seen_its_children_end_runs_once(mode, client, conn):
+    kinds = ("child_results", "get_result", "get_job", "wait")
     jobs = {how: client.enqueue("q", how).job_id for how in kinds}
     mode.run(client, runs_once)
     runs = {how: notes(conn, job_id).count("run") for how, job_id in jobs.items()}
@@ -275,7 +270,7 @@ LOOKUPS = {
 
 
 async def looks_up_its_child(job):
-    if replace(job).children is not None:
+    if job.children is not None:
         return "second run"
     lookup, when = job.payload
     with Client() as client:
@@ -288,33 +283,15 @@ async def looks_up_its_child(job):
 
 
 @in_runners("threads", "loop", "processes", "drain")
-def test_a_lookup_does_not_prevent_the_second_part(mode, client, caplog):
+def test_a_lookup_does_not_prevent_the_second_part(mode, client):
     cases = [[lookup, "after its end"] for lookup in LOOKUPS] + [["child_counts", "before its end"]]
     jobs = client.enqueue_many("q", cases)
     mode.run(client, looks_up_its_child)
     assert {client.wait(job.job_id, 0) for job in jobs} == {"second run"}
-    (warning,) = (one for one in caplog.messages if "child_counts showed" in one)
-    assert warning.startswith(f"job {jobs[0].job_id} ")
-
-
-def test_the_counts_of_another_parent_cause_no_warning(client, caplog):
-    client.create_queue("others")
-    other = client.enqueue("others")
-    add(other, [1])
-
-    def handle(job):
-        if job.children is None:
-            add(job, [1])
-            finish_parts()
-            assert client.child_counts([other.job_id])[0].unfinished == 0
-
-    client.enqueue("q")
-    assert outcomes(testing.drain(client, {"q": handle})) == {"acked": 2}
-    assert "child_counts" not in caplog.text
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])
-def test_a_batch_handler_gets_no_second_part_for_ended_children(client, in_transaction):
+def test_a_batch_handler_gets_its_second_part_for_ended_children(client, in_transaction):
     def handle(batch):
         if batch[0].children is None:
             add(batch[0], [1])
@@ -324,7 +301,7 @@ def test_a_batch_handler_gets_no_second_part_for_ended_children(client, in_trans
                 pass
 
     client.enqueue("q")
-    assert outcomes(testing.drain(client, {"q": BatchConsumer(handle)})) == {"acked": 1}
+    assert outcomes(testing.drain(client, {"q": BatchConsumer(handle)})) == {"acked": 2}
 
 
 def test_a_task_that_waits_for_the_result_of_its_child_runs_once(client):

@@ -195,6 +195,8 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
 ) -> None:
     roles = create_roles(as_role)
     populate(conn)
+    # The upgrade changes the earlier default; see test_upgrade_dead_jobs.py.
+    conn.execute("select alter_queue(queue, keep_dead => '15 days') from queues")
     for start, end in ((older, NEWEST), (NEWEST, older), (older, NEWEST)):
         # The upgrade would change the former default retries.
         conn.execute("select alter_queue(queue, max_attempts => 9) from queues")

@@ -280,6 +280,8 @@ def test_call_in_progress_succeeds_after_the_migration(
             "insert into passed_over (queue_id, group_key)"
             " select id, 'g' from queue where name = 'unused'"
         )
+    # The upgrade reads dead_job if a queue has the earlier default, and the blocker may lock it.
+    conn.execute("select alter_queue(queue, keep_dead => '15 days') from queues")
     migrator.execute(script(start, end))
     begin(blocker, lock)
     result = pool.submit(value, caller, call)

@@ -5,11 +5,11 @@ import pytest
 
 from harness.races.interleaving import Race
 from support.install.upgrade import column, value
-from support.postgres.servers import wait_for_lock, wait_until
+from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call
 from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
-TREE = '{"queue": "parents", "children": [{"queue": "parts"}]}'
+TREE = '{"queue": "parents", "on_dead": "run", "children": [{"queue": "parts"}]}'
 LIVE = "select queue from jobs order by job_id"
 
 
@@ -79,7 +79,7 @@ def test_a_dead_letter_that_is_claimed_during_a_replay_stays(sessions):
 CHILD_WITH_LETTERS = [
     "create_queue('letters')",
     "create_queue('parts', dead_letter_queue => 'letters')",
-    "enqueue('q')",
+    "enqueue('q', on_dead => 'run')",
     "enqueue('parts', parent_id => 1)",
 ]
 
@@ -122,13 +122,11 @@ def test_a_replay_locks_parents_in_the_order_of_a_batch(sessions, connect, conn,
     assert (replayed.end(), acked.end()) == (3, 2)
 
 
-def test_a_cascade_locks_parents_in_the_order_of_a_batch(sessions, connect, conn):
+def test_a_redrive_leaves_the_dependent_of_a_locked_parent_to_maintenance(sessions):
     first, second = sessions
-    third = connect()
-    third.autocommit = True
     first.execute("select create_queue('steps')")
     head = value(first, "select job_id from enqueue('steps')")
-    ids = column(first, "select (enqueue('parents')).job_id from generate_series(1, 3)")
+    ids = [value(first, "select job_id from enqueue('parents', on_dead => 'run')") for _ in "123"]
     for index in (1, 2, 0):
         query = "select enqueue('steps', parent_id => %s, depends_on => %s)"
         first.execute(query, [ids[index], [head]])
@@ -137,12 +135,7 @@ def test_a_cascade_locks_parents_in_the_order_of_a_batch(sessions, connect, conn
     tokens = column(first, "select token from claim('parents', 'w', 3) order by job_id")
     with first.transaction(force_rollback=True):
         first.execute("select ack(%s, %s)", [ids[2], tokens[2]])
-        query = """change_jobs('redrive', '{"queue": "steps"}', cascade => true)"""
-        redriven = Call(second, f"select count(*) from {query}")
-        wait_for_lock(conn, second.info.backend_pid)
-        query = "select count(*) from pgq_sql.ack_many(%s::bigint[], %s::bigint[])"
-        acked = Call(third, query, ids[:2], tokens[:2])
-        # The redrive releases its locks while it waits, so the batch may end first.
-        blocked = f"select cardinality(pg_blocking_pids({third.info.backend_pid}))"
-        wait_until(lambda: acked.result or value(conn, blocked))
-    assert (redriven.end(), acked.end()) == (4, 2)
+        query = """select count(*) from change_jobs('redrive', '{"queue": "steps"}')"""
+        assert value(second, query) == 3
+    second.execute("select sweep()")
+    assert value(second, "select count(*) from jobs where queue = 'steps'") == 4

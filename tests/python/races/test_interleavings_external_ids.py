@@ -51,7 +51,7 @@ RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "
         Race(CANCELLED, RESTORE, PUT, "40001", RESTORED, waits=True, isolation="repeatable read"),
         Race(CANCELLED, DISCARD, PUT, 3, RESUBMITTED[1:], waits=True),
         Race(DEAD_CHILD, PUT, REDRIVE, 2, REPEATED, waits=True),
-        Race(DEAD_CHILD, REDRIVE, PUT, 3, REPEATED),
+        Race(DEAD_CHILD, REDRIVE, PUT, 1, [(1, "waiting", 0, 0), *SECOND], waits=True),
         Race(
             [*WITH_DLQ, PUT, CLAIM],
             SWEEP,

@@ -24,7 +24,7 @@ SECOND = (2, "ready", 0, 0)
 
 ready = ["alter_queue('q', keep_done => '1 day')", ENQUEUE]
 cancelled = [*ready, "cancel(1)"]
-cancelled_child = [*ready, CHILD, "cancel(2)", CLAIM]
+cancelled_child = [ready[0], "enqueue('q', on_dead => 'run')", CHILD, "cancel(2)", CLAIM]
 group = [GROUPED, GROUPED, GROUPED, CLAIM, CLAIM]
 
 
@@ -102,7 +102,7 @@ def test_restored_job_holds_a_key_whose_window_ended_during_the_lock_wait(stage)
 
 
 REDRIVE = "count(*) from redrive('{1}')"
-CASCADE = """array_agg(outcome) from change_jobs('redrive', '{"ids": [1]}', cascade => true)"""
+BY_FILTER = """array_agg(outcome) from change_jobs('redrive', '{"ids": [1]}')"""
 cancelled_dependent = [ENQUEUE, "enqueue('q', depends_on => '{1}')", FAIL, CLAIM]
 
 
@@ -111,9 +111,9 @@ cancelled_dependent = [ENQUEUE, "enqueue('q', depends_on => '{1}')", FAIL, CLAIM
     [("restore_job(2)", [(2, "waiting", 0, 0)]), ("discard_done(2)", [])],
     ids=["restore_job", "discard_done"],
 )
-def test_a_cascade_omits_a_dependent_that_has_just_left_history(stage, first, dependent):
+def test_a_redrive_omits_a_dependent_that_is_leaving_history(stage, first, dependent):
     stage.race(
-        Race(cancelled_dependent, first, CASCADE, ["redriven"], READY + dependent, waits=True)
+        Race(cancelled_dependent, first, BY_FILTER, ["redriven"], READY + dependent, waits=True)
     )
 
 

@@ -10,6 +10,7 @@ from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call
 
 ENQUEUE = "job_id from enqueue('q')"
+TOLERANT = "job_id from enqueue('q', on_dead => 'run')"
 CHILD = "job_id from enqueue('q', parent_id => 1)"
 DEPEND = "job_id from enqueue('q', depends_on => '{1}')"
 CLAIM = "job_id from claim('q', 'w')"
@@ -22,7 +23,7 @@ PARENT_RUNS = (1, "running", 1, 1)
 NONE = []
 
 parent = [ENQUEUE, CLAIM]
-tree = [ENQUEUE, CHILD, CHILD]
+tree = [TOLERANT, CHILD, CHILD]
 children_running = [*tree, CLAIM, CLAIM]
 
 
@@ -159,7 +160,7 @@ LATE_CLAIM = late(CLAIM)
 RECOVER = late("count from sweep() where task = 'recovered'")
 EXHAUST = late("count from sweep() where task = 'exhausted'")
 REQUEUE = late("count from sweep() where task = 'late'")
-only_child = [ENQUEUE, CHILD, CLAIM]
+only_child = [TOLERANT, CHILD, CLAIM]
 last_attempt = ["alter_queue('q', max_attempts => 1)", *only_child]
 child_running = [*parent, CHILD, CLAIM]
 """The parent and its child are both running."""

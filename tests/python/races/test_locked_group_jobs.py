@@ -76,7 +76,8 @@ def test_a_group_is_resumed_while_its_first_job_is_locked(stage, limit, claim, l
 
 @limits
 def test_a_locked_job_whose_children_have_ended_stops_its_group(stage, limit):
-    stage.select(limit, ENQUEUE, "enqueue('q', parent_id => 1)", "cancel(2)", ENQUEUE, ENQUEUE)
+    parent = "enqueue('q', group_key => 'g', on_dead => 'run')"
+    stage.select(limit, parent, "enqueue('q', parent_id => 1)", "cancel(2)", ENQUEUE, ENQUEUE)
     sender = stage.session()
     with sender.transaction():
         run_step(sender, "signal(1, 'approved')")

@@ -236,7 +236,7 @@ def test_a_stalled_claim_does_not_cancel_a_running_parent_whose_child_died(worke
     assert run_step(worker, "ack(2, 1)") == "acked"
 
 
-def test_a_stalled_claim_does_not_make_a_running_parent_run_again(worker, session):
+def test_a_stalled_claim_does_not_evaluate_a_running_parent(worker, session):
     worker.execute("select create_queue('c'), enqueue('q', depends_on => '{1}')")
     worker.execute("select ack(1, 1)")
     inject(worker, NO_SWEEP, wrap("_evaluate_dependencies", before=BLOCK))
@@ -245,6 +245,4 @@ def test_a_stalled_claim_does_not_make_a_running_parent_run_again(worker, sessio
         worker.execute("""select wait_for_any(2, 1, 'go', '{go}', options => '{"release": false}'),
             enqueue('c', parent_id => 2)""")
     assert call.end() == 0
-    worker.execute("select ack(job_id, token) from claim('c', 'w')")
-    assert run_step(worker, "ack(2, 1)") == "acked"
-    assert claim(worker) == []
+    assert run_step(worker, "children from job where id = 2") is None

@@ -21,8 +21,8 @@ def pipeline(client, graph=DIAMOND, **last):
 
 
 def chain_of_children(client):
-    d = client.enqueue("q", "d", on_dead="cancel").job_id
-    b = client.enqueue("q", "b", on_dead="cancel", parent_id=d).job_id
+    d = client.enqueue("q", "d").job_id
+    b = client.enqueue("q", "b", parent_id=d).job_id
     return {"d": d, "b": b, "a": client.enqueue("q", "a", parent_id=b).job_id}
 
 
@@ -43,7 +43,7 @@ def fail(client, ids):
 
 
 def resume(client, job_id, action="redrive", **options):
-    changes = client.change_jobs(action, {"ids": [job_id]}, cascade=True, **options)
+    changes = client.change_jobs(action, {"ids": [job_id]}, **options)
     return {one.job_id: one.outcome for one in changes}
 
 
@@ -127,14 +127,14 @@ def test_dependents_that_cannot_return_are_reported(client):
 
 @pytest.mark.parametrize("with_parent", [False, True])
 def test_a_dependent_whose_parent_is_dead_returns_only_with_it(client, with_parent):
-    a, p = (client.enqueue("q", name).job_id for name in "ap")
+    a, p = (client.enqueue("q", name, on_dead="run").job_id for name in "ap")
     c = client.enqueue("q", "c", parent_id=p, depends_on=[a]).job_id
     client.dead_letter_job(a)
     (parent,) = [job for _ in range(3) for job in client.claim("q", "w")]
     client.dead_letter(p, parent.token)
     selection = {"ids": [a, p] if with_parent else [a]}
     for dry_run in (True, False):
-        changes = client.change_jobs("redrive", selection, cascade=True, dry_run=dry_run)
+        changes = client.change_jobs("redrive", selection, dry_run=dry_run)
         assert changes[-1].job_id == c
         assert changes[-1].outcome == ("restored" if with_parent else "parent ended")
     assert work(client) == ("acp" if with_parent else "a")
@@ -142,7 +142,7 @@ def test_a_dependent_whose_parent_is_dead_returns_only_with_it(client, with_pare
 
 def test_cascade_needs_an_action_that_has_it(client):
     with pytest.raises(InvalidArgument, match="cascade requires"):
-        resume(client, 1, "discard")
+        resume(client, 1, "discard", cascade=True)
 
 
 KEYS = pytest.mark.parametrize("key", ["dedup_key", "external_id"])

@@ -188,7 +188,8 @@ def test_every_way_to_enqueue_a_task_keeps_its_hook(client, database, app):
 
     first = export.enqueue(1)
     export.enqueue_many([export.prepare(2), export.using(max_attempts=1).prepare(3)])
-    export.using(children=[export.prepare(4)], options={"keep_done": "1 hour"}).enqueue(5)
+    parent = export.using(on_dead="run", options={"keep_done": "1 hour"})
+    parent.using(children=[export.prepare(4)]).enqueue(5)
     client.schedule("s", export.prepare(6), every=HOUR, options={"keep_done": "1 hour"})
     client.run_schedule("s")
     asyncio.run(from_asyncio())

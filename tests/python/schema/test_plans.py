@@ -75,7 +75,7 @@ EXTRA_BOUNDS = {
         **LATEST_JOB,
         "lane_id": ("(id = ",),
     },
-    "redrive with cascade": {"lane_id": ("(id = ",)},
+    "redrive with dependents": {"lane_id": ("(id = ",)},
     "reprioritize": {"lane_id": ("(id = ",)},
     "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= "), "lane_id": ("(id = ",)},
     # A sweep steps through lanes, queues, groups and parents.
@@ -352,9 +352,9 @@ def tree_calls(session):
     plans(dependent, [first], options)
     plans("dead_letter_job(%s)", first)
     found["enqueue that cancels a dependent"] = plans(dependent, [first], options)
-    cascade = plans("_redrive_with_dependents('redrive', '{}', %s::bigint[], false)", [first])
+    redrive = plans("_redrive_with_dependents('redrive', '{}', %s::bigint[], false)", [first])
     # The query that tests the filter again has a scan for every kind of filter.
-    found["redrive with cascade"] = [p for p in cascade if "with stored as" not in p.statement]
+    found["redrive with dependents"] = [p for p in redrive if "with stored as" not in p.statement]
     session.run("select pgq_sql.enqueue('trees', group_key => 'g') from generate_series(1, 2)")
     found["claim from a group beside trees"] = plans("claim('trees', 'w', 20)")
     return found

@@ -29,7 +29,7 @@ def end_parent(client):
 def orphan(client):
     """Return a dead job whose parent has finished."""
     client.create_queue("parents")
-    child = dead_job(client, parent_id=client.enqueue("parents").job_id)
+    child = dead_job(client, parent_id=client.enqueue("parents", on_dead="run").job_id)
     end_parent(client)
     return child
 
@@ -103,7 +103,7 @@ def test_a_skipped_job_is_not_locked(client, connect):
 
 def test_the_search_is_bounded_and_warns_if_it_gives_up(client, conn, warnings):
     client.create_queue("parents")
-    parent = client.enqueue("parents").job_id
+    parent = client.enqueue("parents", on_dead="run").job_id
     # One more than the n + MAX_ORPHANS jobs that the search reads.
     client.enqueue_many("q", [None] * (MAX_ORPHANS + 2), parent_id=parent)
     while jobs := client.claim("q", "w", n=2000):

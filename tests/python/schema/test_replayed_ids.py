@@ -101,7 +101,7 @@ def test_dead_letters_and_dependents_of_release_0004_return_with_their_ids(serve
         psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn,
     ):
         migrate(conn)
-        replay = """pgq_sql.change_jobs('replay', '{"queue": "letters"}', cascade => true)"""
+        replay = """pgq_sql.change_jobs('replay', '{"queue": "letters"}')"""
         outcomes = column(conn, f"select outcome from {replay}")
         assert outcomes == ["restored", "replayed", "replayed"]
         pop = "select job_id from pgq_sql.pop('q', 3) order by 1"

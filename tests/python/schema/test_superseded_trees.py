@@ -58,13 +58,12 @@ def test_no_bulk_call_returns_a_member(client, warnings, names, dead):
     skipped = {ids[name]: "parent ended" for name in dead}
     for dry_run in (True, False):
         assert client.redrive(queue="q", dry_run=dry_run) == []
-        for cascade in (True, False):
-            assert change(client, "redrive", dry_run=dry_run, cascade=cascade) == skipped
+        assert change(client, "redrive", dry_run=dry_run) == skipped
     assert (work(client), warnings) == ("", [])
     assert change(client, "discard") == dict.fromkeys(skipped, "discarded")
 
 
-@pytest.mark.parametrize("way", ["redrive", "filter", "cascade"])
+@pytest.mark.parametrize("way", ["redrive", "filter"])
 @pytest.mark.parametrize("dead", ["a", "ab"])
 def test_a_job_that_is_named_returns(client, warnings, way, dead):
     ids = superseded(client, dies=dead[-1])
@@ -72,9 +71,7 @@ def test_a_job_that_is_named_returns(client, warnings, way, dead):
         if way == "redrive":
             rows = client.redrive([ids["a"]], dry_run=dry_run)
         else:
-            rows = client.change_jobs(
-                "redrive", {"ids": [ids["a"]]}, dry_run=dry_run, cascade=way == "cascade"
-            )
+            rows = client.change_jobs("redrive", {"ids": [ids["a"]]}, dry_run=dry_run)
         assert {row.job_id for row in rows if row.outcome == "redriven"} == set(map(ids.get, dead))
         assert f"job {ids['c']} waited for job {ids['a']}" in warnings.pop()
     assert (work(client), warnings) == (dead, [])
@@ -84,7 +81,7 @@ def test_only_the_latest_of_several_failed_trees_is_resumed(client, warnings):
     for _ in range(3):
         client.dead_letter_job(chain(client)["a"])
         assert work(client) == ""
-    change(client, "redrive", cascade=True)
+    change(client, "redrive")
     assert (work(client), warnings) == ("abc", [])
 
 
@@ -97,7 +94,7 @@ def test_a_child_that_a_user_has_cancelled_is_not_restored(client):
     assert work(client) == "ab"
 
 
-@pytest.mark.parametrize("way", ["queue", "filter", "cascade"])
+@pytest.mark.parametrize("way", ["queue", "filter"])
 @pytest.mark.parametrize("dead", ["a", "ab"])
 def test_a_dead_letter_returns_without_its_parent(client, warnings, way, dead):
     client.create_queue("letters")
@@ -107,7 +104,7 @@ def test_a_dead_letter_returns_without_its_parent(client, warnings, way, dead):
         if way == "queue":
             client.redrive_queue("letters", dry_run=dry_run)
         else:
-            changes = change(client, "replay", "letters", dry_run=dry_run, cascade=way == "cascade")
+            changes = change(client, "replay", "letters", dry_run=dry_run)
             assert "restored" not in changes.values()
         assert f"job {ids['c']} waited for job {ids['a']}" in warnings.pop()
     assert client.get_job(ids[dead[-1]]).parent_id is None
@@ -135,10 +132,10 @@ def test_a_producer_is_warned_of_a_member_that_has_already_returned(client, warn
     ids = chain(client)
     client.dead_letter_job(ids["a"])
     assert work(client) == ""
-    client.redrive([ids["a"]])
+    client.restore_job(ids["b"])
     chain(client)
-    assert_warned(warnings, f"job {ids['a']} is a descendant of job {ids['c']}")
-    assert work(client) == "aabc"
+    assert_warned(warnings, f"job {ids['b']} is a descendant of job {ids['c']}")
+    assert work(client) == "abc"
 
 
 def test_a_tree_stays_superseded_after_an_import(client, empty_database):

@@ -176,7 +176,7 @@ def test_commands_show_options_and_follow_up_jobs(client, database, die):
     shown = pgq(database, "job", str(dead_id)).out
     assert all(word in shown for word in (*OPTIONS, "pay_back", "was enqueued"))
     which = ["--queue", "q"] if dead_id == job_id else ["--letters", "letters"]
-    for flags in ([], ["--cascade"]):
+    for flags in ([], ["--older-than", "0"]):
         for dry_run in (["--dry-run"], []):
             note = pgq(database, "redrive", *which, *flags, *dry_run).err
             assert 'was enqueued in queue "refunds"' in note

@@ -100,7 +100,8 @@ def stored(conn):
 
 
 def described(*calls):
-    return describe.using(children=calls).enqueue([call.task.name for call in calls])
+    names = [call.task.name for call in calls]
+    return describe.using(children=calls, on_dead="run").enqueue(names)
 
 
 @each_mode
@@ -312,3 +313,27 @@ def test_null_and_a_missing_result_are_plain_rows(client, database, loads):
     for child in null, missing:
         assert child == pickle.loads(pickle.dumps(child)) == Child(**asdict(child))
         assert child == Child(child.child_id, "acked", None, None)
+
+
+@pytest.mark.parametrize("form", ["chain", "group"])
+def test_a_failed_child_stops_its_tree_until_the_redrive(client, form):
+    own, ran = Tasks(client), []
+
+    @own.task(queue=QUEUE, name="stage", max_attempts=1)
+    def stage(name: str) -> None:
+        ran.append(name)
+        if ran.count("b") == 1 and name == "b":
+            raise OSError("the bank is down")
+
+    first = stage.prepare("a")
+    if form == "chain":
+        children = [stage.using(children=[first]).prepare("b")]
+    else:
+        children = [first, stage.prepare("b")]
+    job = stage.using(children=children).enqueue("c")
+    drain(client, own, reraise=False)
+    with pytest.raises(JobCancelled, match="the bank is down"):
+        job.result(0)
+    client.redrive(queue=QUEUE)
+    drain(client, own)
+    assert ran == ["a", "b", "b", "c"]

@@ -112,7 +112,7 @@ def test_an_action_changes_no_more_jobs_than_were_confirmed(web, client, monkeyp
 
 
 def test_a_redrive_counts_the_dead_members_of_a_tree(web, client):
-    client.enqueue_tree({"queue": "q", "children": [{}]})
+    client.enqueue_tree({"queue": "q", "on_dead": "run", "children": [{}]})
     fail(client)
     fail(client)
     assert "2 jobs redriven." in submit(web, web.get("/jobs/2/redrive"), "Redrive 2 jobs").text

@@ -21,45 +21,42 @@ def states(client):
     return [client.get_job(job_id).state for job_id in (1, 2, 3)]
 
 
-@pytest.mark.parametrize("restore", [False, True])
 @pytest.mark.parametrize(
     "path",
     ["/jobs/1/redrive", "/matching/redrive?state=dead", "/jobs/selected/redrive?selected=1"],
 )
-def test_the_confirmation_offers_to_restore_the_dependents(database, client, path, restore):
+def test_the_dashboard_restores_the_dependents(database, client, path):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert 'href="/jobs/1/redrive"' in web.get("/jobs/1").text
-        label = "Redrive 1 job and restore 2 jobs" if restore else "Redrive 1 job"
-        page = submit(web, web.get(path), label).text
+        question = web.get(path)
+        assert "This also restores 2 jobs" in question.text
+        page = submit(web, question, "Redrive 1 job").text
     assert "1 job redriven." in page
-    assert ("2 jobs restored." in page) == restore
-    assert states(client) == ["ready", *["waiting" if restore else "cancelled"] * 2]
+    assert "2 jobs restored." in page
+    assert states(client) == ["ready", "waiting", "waiting"]
 
 
 @pytest.mark.parametrize("selection", [["1"], ["--queue", "q"]])
 def test_the_command_restores_the_dependents(database, client, selection):
-    command = ["redrive", "--cascade", *selection]
+    pgq(database, "redrive", *selection)
+    assert states(client) == ["ready", "waiting", "waiting"]
+
+
+def test_the_command_counts_the_dependents_of_a_filter(database, client):
+    command = ["redrive", "--ids", "1"]
     assert pgq_json(database, *command, "--dry-run") == {"redriven": 1, "restored": 2}
     assert pgq(database, *command).out == "1 job redriven\n2 jobs restored\n"
     assert states(client) == ["ready", "waiting", "waiting"]
 
 
-def test_the_command_rejects_a_job_that_is_not_dead(database):
-    assert "no such dead job" in pgq(database, "redrive", "--cascade", "2", fails=True).err
-
-
-def test_the_dashboard_leaves_many_dependents_to_the_command(database, client):
+def test_the_dashboard_counts_only_the_first_dependents(database, client):
     first = client.enqueue("q").job_id
     client.enqueue_many("q", [None] * 1001, depends_on=[first])
     client.dead_letter_job(first)
     while client.count_matching({"state": ["waiting", "ready"]}):
         assert client.claim("q", "w", 1000) == []
-    assert len(client.change_jobs("redrive", {"ids": [first]}, dry_run=True, cascade=True)) == 1001
     with TestClient(create_app(database, auth=lambda _: True)) as web:
-        page = web.get(f"/jobs/{first}/redrive").text
-    assert "pgq redrive --cascade" in page
-    assert "and restore" not in page
-    assert pgq_json(database, "redrive", "--cascade", str(first))["restored"] == 1001
+        assert "restores at least 1,000 jobs" in web.get(f"/jobs/{first}/redrive").text
 
 
 @pytest.fixture
@@ -90,4 +87,4 @@ def test_the_dashboard_reports_a_superseded_tree(database, superseded):
         assert 'href="/jobs/4/redrive"' in web.get("/jobs/4").text
         page = web.get("/jobs/4/redrive").text
     assert REPEATED_WORK in page
-    assert "and restore" not in page
+    assert "also restores" not in page

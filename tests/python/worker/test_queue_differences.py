@@ -25,7 +25,7 @@ MANY = {
     "retry_jitter": (0.5, 1),
     "expires_in": 400 * DAY,
     "keep_done": DAY,
-    "keep_dead": timedelta.max,
+    "keep_dead": 14 * DAY,
     "max_run_time": HOUR,
     "max_running": 3,
     "rate_limit": 5,
@@ -161,7 +161,7 @@ def test_an_async_worker_warns(client, database, caplog):
 )
 def test_the_settings_of_the_session_do_not_matter(start, database, session):
     with Client(make_conninfo(database, **session)) as other:
-        (warning,) = start(other, keep_dead=14 * DAY, policy="singleton", dead_group="block")
+        (warning,) = start(other, keep_dead=timedelta.max, policy="singleton", dead_group="block")
     assert differing(warning) == {"policy", "dead_group"}
 
 

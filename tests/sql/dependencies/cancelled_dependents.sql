@@ -1,4 +1,4 @@
--- A job that on_dead cancels is kept like a dead job, with the cause, and can be restored.
+-- A job that on_dead cancels is kept as long as the dead job, with the cause, and can be restored.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
@@ -24,7 +24,9 @@ select pg_temp.put('c', 'b');
 select dead_letter(job_id, token, e'outage\nTraceback') from claim('q', 'w');
 select pg_temp.run(), pg_temp.run(), pg_temp.swept();
 select is(pg_temp.states(), 'a:dead b:cancelled c:cancelled', 'the dependents have a record');
-select is(pg_temp.kept('b'), '2 days', 'it is kept for keep_dead');
+select is(
+  (select keep_until from done_jobs where job_id = pg_temp.id('b')), _until_cause_ends(),
+  'it has no end of its own');
 select results_eq(
   $$ select state, error from get_result(pg_temp.id('c')) $$,
   $$ values ('cancelled', format(e'job %s died: outage\nTraceback', pg_temp.id('a'))) $$,
@@ -37,8 +39,8 @@ select results_eq(
 
 create temp table exported as select array(select * from export_jobs()) as lines;
 select discard_dead(queue => 'q');
-select discard_done(job_id) from done_jobs;
-select is_empty('table link', 'discarding the record deletes its links');
+select is_empty('select from link union all select from done_jobs',
+  'discarding the dead job deletes the records and their links');
 select import_jobs(lines) from exported;
 select is((select blocking_job_id from explain_job(pg_temp.id('c'))), pg_temp.id('b'),
   'an import keeps the cause');

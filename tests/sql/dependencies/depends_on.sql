@@ -160,10 +160,9 @@ select throws_ok(
   'JQ004', null, 'a replaced job may not depend on its dependent');
 select cancel_tree(pg_temp.id('p'));
 select is(pg_temp.take(), '', 'dependents of a cancelled tree are cancelled');
-select is(pg_temp.take(), 'x', 'their parent runs');
+select is(pg_temp.take(), '', 'and so is their parent');
 
 -- Replaying a dead letter satisfies a dependency on it.
-select pg_temp.settle('ack', 'x');
 select create_queue('letters'), create_queue('s', dead_letter_queue => 'letters');
 select enqueue('s', '"m"');
 select pg_temp.take('s');

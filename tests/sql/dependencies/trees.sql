@@ -41,8 +41,8 @@ $$;
 select create_queue('q', retry_delay => '0', retry_jitter => '[1,1]', max_attempts => 2);
 select create_queue('r', max_attempts => 1);
 
--- Children of a queued job, in two queues.
-select pg_temp.put('p');
+-- Children of a queued job that tolerates failures, in two queues.
+select enqueue('q', '"p"', on_dead => 'run');
 select is(pg_temp.put('a', 'p'), 'inserted', 'a child is added');
 select pg_temp.put('b', 'p', 'r');
 select is(pg_temp.states(), 'p:waiting a:ready b:ready', 'a parent waits for its children');
@@ -168,7 +168,7 @@ select is(pg_temp.take_tree() || pg_temp.results('p'), 'p:2a:acked b:acked',
 select is(pg_temp.settle('ack', 'p'), 'acked', 'the root is acked');
 
 -- A child of a live parent is redriven alone, and the parent waits for it again.
-select count(*) from enqueue_tree('{"queue": "q", "payload": "p", "children": [
+select count(*) from enqueue_tree('{"queue": "q", "payload": "p", "on_dead": "run", "children": [
   {"payload": "a"}, {"payload": "b"}, {"payload": "c"}]}');
 select pg_temp.take_tree();
 select pg_temp.settle('dead_letter', 'a b');
@@ -211,7 +211,7 @@ select pg_temp.settle('ack', 'hold run');
 select discard_dead(queue => 'q');
 
 -- cancel, cancel_tree.
-select count(*) from enqueue_tree('{"queue": "q", "payload": "p", "children": [
+select count(*) from enqueue_tree('{"queue": "q", "payload": "p", "on_dead": "run", "children": [
   {"payload": "a", "children": [{"payload": "b"}, {"payload": "c"}]}, {"payload": "d"}]}');
 select pg_temp.note();
 select is(cancel(pg_temp.id('a')), 'has children', 'cancelling a parent requires cascade');
@@ -303,13 +303,13 @@ select is(pg_temp.settle('ack', 'c') || pg_temp.take_tree(), 'ackedp:2',
 select pg_temp.settle('ack', 'p'), pg_temp.take_tree(), pg_temp.settle('ack', 'p2');
 
 -- Purging or dropping a queue does not block relatives in other queues.
-select pg_temp.put('p');
+select enqueue('q', '"p"', on_dead => 'run');
 select enqueue_many('r', '{"\"1\"","\"2\""}', parent_id => pg_temp.id('p'));
 select pg_temp.put('c', '1');
 select is(purge_queue('r'), 2::bigint, 'all children are purged');
 select is(pg_temp.take_tree(), 'c p:2', 'the parent and the orphaned grandchild run');
 select is(pg_temp.settle('ack', 'p c'), 'acked acked', 'both end');
-select pg_temp.put('p');
+select enqueue('q', '"p"', on_dead => 'run');
 select pg_temp.put('a', 'p', 'r');
 select drop_queue('r', force => true);
 select is(pg_temp.take_tree() || pg_temp.settle('ack', 'p'), 'p:1acked',
@@ -318,7 +318,7 @@ select is(pg_temp.take_tree() || pg_temp.settle('ack', 'p'), 'p:1acked',
 -- A dead letter is reported to its parent, and keeps its links until it ends.
 select create_queue('letters');
 select create_queue('s', dead_letter_queue => 'letters', max_attempts => 1);
-select pg_temp.put('p', queue => 's');
+select enqueue('s', '"p"', on_dead => 'run');
 select pg_temp.put('a', 'p', 's');
 select is(pg_temp.take_tree(queue => 's') || pg_temp.settle('retry', 'a', ', ''oh'''), 'adead',
   'a child becomes a dead letter');

@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
 select plan(6);
-select create_queue('other'), create_queue('q', keep_dead => '9007199254740 ms');
+select create_queue('other', keep_dead => '1 day'), create_queue('q');
 create function pg_temp.counts(queue text) returns jsonb language sql as $$
   select jsonb_object_agg(task, count) from sweep_queue(queue, 2) where count > 0 $$;
 select enqueue(queue), pg_temp.take(queue), enqueue(queue, expires_in => '1h') from

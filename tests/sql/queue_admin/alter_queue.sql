@@ -82,7 +82,7 @@ select set_eq(
 create temp table versions as select count(*) as n from queue;
 select is(alter_queue('q'), false, 'no setting, no change');
 select is(
-  alter_queue('q', max_attempts => 25, keep_dead => '14 days'), false,
+  alter_queue('q', max_attempts => 25, keep_dead => _longest_duration()), false,
   'the current values are no change');
 select is(alter_queue('q', keep_done => '0'), false, 'keep_done 0 equals the default');
 select is(alter_queue('q', reset => null), false, 'reset null resets nothing');

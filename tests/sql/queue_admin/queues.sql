@@ -14,7 +14,7 @@ select results_eq(
        retry_max_delay, retry_jitter, expires_in, keep_dead, notify, max_payload
      from queues where queue = 'emails' $$,
   $$ values (25, interval '30 s', 'exponential', 2::float8, interval '500 ms', interval '3 hours',
-       numrange '[0.8,1.2]', null::interval, interval '14 days', true, 1048576) $$,
+       numrange '[0.8,1.2]', null::interval, _longest_duration(), true, 1048576) $$,
   'the defaults are as documented');
 
 select is(

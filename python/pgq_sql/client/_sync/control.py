@@ -93,8 +93,8 @@ class Controlling(BaseClient):
                 `timedelta.max` means forever, and requires PostgreSQL 17 or later.
             max_run_time: The longest duration of an attempt, regardless of heartbeats. The default
                 is no limit.
-            keep_dead: How long dead jobs are kept. The default is 14 days. `timedelta.max` means
-                forever.
+            keep_dead: How long dead jobs are kept. The default is forever, or `timedelta.max`. An
+                expired job is then still deleted after 14 days.
             dead_letter_queue: An existing queue that receives the dead jobs. By default, they go to
                 the view `dead_jobs`.
             policy: The limit on jobs per dedup key: `standard` (one live job, the default),
@@ -320,7 +320,11 @@ class Controlling(BaseClient):
         dry_run: bool = False,
         conn: Joinable | None = None,
     ) -> list[Outcome]:
-        """Requeue dead jobs atomically: either `dead_ids` or the first `n` of `queue`."""
+        """Requeue dead jobs atomically: either `dead_ids` or the first `n` of `queue`.
+
+        This also restores the jobs that `on_dead` has cancelled because of them, which the result
+        does not list.
+        """
         rows = self._rows(conn, "redrive", dead_ids=dead_ids, queue=queue, n=n, dry_run=dry_run)
         return [Outcome(*row) for row in rows]
 

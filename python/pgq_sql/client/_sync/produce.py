@@ -103,7 +103,8 @@ class Producing(BaseClient):
                 ended. In a running parent, prefer `wait_for_children`.
             depends_on: The ids of up to 1000 live jobs that must finish first.
             on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`,
-                `cancel` or `hold`. The default is `run` for children and `cancel` for dependencies.
+                `cancel` or `hold`. The default is `cancel`, but `run` for children that are added
+                once the job was claimed.
             headers: A JSON object of up to `max_payload` bytes, which claims return with the job.
             keep_done: How long a done or cancelled job is kept, with the result that `wait`
                 returns.

@@ -23,8 +23,7 @@ _LISTED = 2000
 """A form lists the ids of up to this many confirmed jobs. More might exceed its size limit."""
 
 _MAX_DEPENDENTS = 1000
-"""A dry run lists only this many cancelled dependents, and restoring more would take too long."""
-_MANY_DEPENDENTS = "Many dependents were cancelled. To restore them, use pgq redrive --cascade."
+"""A dry run lists only this many cancelled dependents."""
 
 UNCHANGED = "No job was changed. Go back and confirm again."
 
@@ -41,7 +40,7 @@ def ask(
     notes: Sequence[str] = (),
     fields: Mapping[str, object] | None = None,
     needs_time: bool = False,
-    dependents: int = 0,
+    dependents: str = "",
     terms: Sequence[str] = (),
 ) -> Response:
     """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
@@ -59,7 +58,7 @@ def ask(
         notes=notes,
         fields=fields or {},
         needs_time=needs_time,
-        dependents=dependents and jobs(dependents),
+        dependents=dependents,
     )
 
 
@@ -80,8 +79,8 @@ def ask_about_jobs(
     skipped = summaries(one for one in outcomes if one[0] not in (success, RESTORED))
     fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
     button = f"{name.capitalize()} {jobs(len(ids))}"
-    if (dependents := sum(outcome == RESTORED for outcome, _ in outcomes)) >= _MAX_DEPENDENTS:
-        dependents, notes = 0, [*notes, _MANY_DEPENDENTS]
+    restored = sum(outcome == RESTORED for outcome, _ in outcomes)
+    bound = "at least " if restored >= _MAX_DEPENDENTS else ""
     warnings = [f"Warning: {text}" for text in request.state.server_warnings]
     return ask(
         request,
@@ -92,7 +91,7 @@ def ask_about_jobs(
         effect=effect or action.effect,
         warning=f"{action.warning} {follow_up_warning(request, name, ids)}".strip(),
         needs_time=action.needs_time,
-        dependents=dependents,
+        dependents=bound + jobs(restored) if restored else "",
         terms=terms,
         notes=[*warnings, *messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},

@@ -14,7 +14,7 @@ from contextvars import copy_context
 from functools import partial
 from typing import Any
 
-from ...client._waiting import end_observer
+from ...client._waiting import seen_ends
 from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
@@ -117,7 +117,7 @@ def _handler_call(
     """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
-    end_observer.set(jobs[0]._state)
+    seen_ends.set(None if isinstance(consumer, BatchConsumer) else jobs[0]._state.ended_jobs)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
     return partial(run, consumer, jobs), work
 
@@ -137,7 +137,7 @@ def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) 
                 run_blocking(job._state.steps.finish(job, error, consumer._for_job(job)))
         del error  # its traceback refers to this frame
         run_after_handler(jobs[0])
-    if jobs[0]._state.known_children is not None and is_success(result):
+    if jobs[0]._state.ended_jobs and is_success(result):
         run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
 
@@ -161,7 +161,7 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
         del error
         if jobs[0]._state.after_handler is not None and may_await:
             await _in_new_thread(partial(run_after_handler, jobs[0]))
-    if jobs[0]._state.known_children is not None and is_success(result):
+    if jobs[0]._state.ended_jobs and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()
     return result
 

@@ -1,7 +1,7 @@
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
---         retry_state, for which it can wait for a sweep.
+--         retry_state, for which it can wait for a sweep; its failed links FOR SHARE.
 -- Raises: as _restore_links.
 -- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
 --         them again, and is held while one is failed. Any other job that had some is suspended.
@@ -33,6 +33,8 @@ begin
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
+  -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
+  perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
   restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if has_links and ended.restore_data ? 'cause' then
     suspended := restored.waits_for is not null;

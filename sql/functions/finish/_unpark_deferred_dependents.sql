@@ -1,10 +1,11 @@
 -- _unpark_deferred_dependents: processes up to n of a queue's rows of passed_over that name an
 -- ended job, and returns their number.
 --
--- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs and _review_within_budget.
 -- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
 --         an import, or one stored before release 0003, has no first id and covers all dependents.
+--         So does a row of _defer_reviews, which names a cancelled job.
 --         The budget is charged for the unparked jobs, but at least for a quarter of the links.
 create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
 returns bigint
@@ -24,6 +25,7 @@ declare
   any_waiting boolean;
   unparked bigint;
   cost bigint;
+  to_review bigint[];
   processed bigint := 0::bigint;
 begin
   for batch in
@@ -53,10 +55,15 @@ begin
     -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
     cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
     perform _spend_budget('dependents', cost);
+    if batch.first_id is null then
+      to_review := to_review || batch.job_id;
+      cost := cost + _cost_of_review();
+    end if;
     processed := processed + 1;
     allowed := allowed - cost::integer;
     exit when allowed <= 0;
   end loop;
+  perform _review_within_budget(to_review) where to_review is not null;
   return processed;
 end
 $$;

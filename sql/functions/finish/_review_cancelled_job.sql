@@ -1,0 +1,78 @@
+-- _review_cancelled_job: restores a job that on_dead has cancelled if a failed child or dependency
+-- has returned, and ends its retention if they are all deleted.
+--
+-- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
+--         _restore_cancelled_job and _delete_side_rows.
+-- Raises: nothing.
+-- Notes:  Returns `restored`, `locked`, the obstacle to a restore, `unchanged`, or `shortened` for
+--         a retention. Returns null if the job is not cancelled any more.
+create or replace function _review_cancelled_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  ended done_job;
+  outcome text;
+begin
+  select * into ended from done_job d
+  where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+  for update skip locked;
+  if not found then
+    return (
+      select 'locked' from done_job d
+      where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+      limit 1);
+  end if;
+
+  if _cause_has_returned(job_id) then
+    -- The lock keeps the parent from ending after the test for obstacles.
+    perform from job j where j.id = ended.parent_id for key share skip locked;
+    if not found and exists (select from job j where j.id = ended.parent_id) then
+      return 'locked';
+    end if;
+    -- Two redrives of different prerequisites would deadlock if they waited for these links.
+    if exists (
+      select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+      except
+      select * from (
+        select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+        for share skip locked) x)
+    then
+      return 'locked';
+    end if;
+    outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome in ('restored', 'suspended') then
+      return 'restored';
+    end if;
+  end if;
+
+  if ended.keep_until <> _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
+    _cause_kept_until(job_id),
+    -- The obstacle may pass, and the job can then be restored by hand.
+    case when outcome is not null then clock + _keep_without_cause(ended.queue_id) end);
+  if ended.keep_until = _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  -- An update would move the row to another partition, which fails a caller that waits for it.
+  perform _delete_done_job(job_id);
+  if ended.keep_until > clock then
+    insert into done_job values (ended.*);
+  else
+    perform _delete_side_rows(array[job_id]);
+    perform _record_discarded_jobs(array[job_id]);
+  end if;
+  return coalesce(outcome, 'shortened');
+end
+$$;

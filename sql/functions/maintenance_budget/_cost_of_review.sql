@@ -1,0 +1,9 @@
+-- _cost_of_review: the rows that maintenance charges for each call of _review_cancelled_job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cost_of_review()
+returns integer
+language sql
+immutable
+return 10;
