@@ -18,6 +18,7 @@ from typing import Any
 
 import psycopg
 
+from bench.harness.contenders import NO_HISTORY
 from bench.harness.server import ROOT, Connection, Server
 
 SCHEMA_FILE = "sql/pgq_sql.sql"
@@ -34,13 +35,13 @@ TASK_OPTIONS = (
 
 # Name: arguments of create_queue, the call that enqueues, and the number of jobs per call.
 WORKLOADS = {
-    "plain": ("", "enqueue(%s)", 1),
-    "options": ("", "enqueue(%s, priority => 1, headers => '{}')", 1),
-    "dedup": ("", "enqueue(%s, dedup_key => random()::text)", 1),
-    "group": ("", "enqueue(%s, group_key => (random() * 5)::int::text)", 1),
+    "plain": (NO_HISTORY, "enqueue(%s)", 1),
+    "options": (NO_HISTORY, "enqueue(%s, priority => 1, headers => '{}')", 1),
+    "dedup": (NO_HISTORY, "enqueue(%s, dedup_key => random()::text)", 1),
+    "group": (NO_HISTORY, "enqueue(%s, group_key => (random() * 5)::int::text)", 1),
     "history": (", keep_done => '1 day'", "enqueue(%s)", 1),
-    "task": ("", f"enqueue(%s, {TASK_OPTIONS})", 1),
-    "batch": ("", "enqueue_many(%s, array_fill('{}'::jsonb, '{50}'))", 50),
+    "task": (NO_HISTORY, f"enqueue(%s, {TASK_OPTIONS})", 1),
+    "batch": (NO_HISTORY, "enqueue_many(%s, array_fill('{}'::jsonb, '{50}'))", 50),
 }
 
 

@@ -125,7 +125,7 @@ BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOA
 WIDENED = {"_time_bucket": ("'100 ms'", "'1000 days'"), "_maintenance_interval": ("0.05", "100000")}
 """For each function, the constant in its body and the replacement."""
 SETUP = """
-select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
+select pgq_sql.create_queue(name, visibility_timeout => '1 hour', keep_done => '0')
 from unnest('{plain,group,other,tasks}'::text[]) name;
 select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');
 select pgq_sql.create_queue('worker', visibility_timeout => '1 hour', keep_done => '7 days',

@@ -59,8 +59,8 @@ are private: applications use the [public functions and the views](../reference/
 
 ## The tables of a plain job
 
-A job without options, in a queue without limits, needs only a few tables. Its ack deletes its row.
-The dotted arrows apply if the job fails, or if its queue has `keep_done`.
+A job without options, in a queue without limits, needs only a few tables. Its ack moves its row
+to `done_job`, unless `keep_done` is 0. The dotted arrows apply if the job fails.
 
 ```mermaid
 flowchart LR
@@ -70,7 +70,7 @@ flowchart LR
   mark[("mark")] -- "where claims start to scan" --> lane
   job -. "an attempt fails" .-> job_error[("job_error")]
   job -. "the job dies" .-> dead_job[("dead_job")]
-  job -. "ack with keep_done" .-> done_job[("done_job")]
+  job -- "ack" --> done_job[("done_job")]
 ```
 
 A heartbeat also writes to `attempt_start`. The other tables serve maintenance, monitoring and

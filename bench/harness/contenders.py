@@ -14,6 +14,9 @@ from bench.harness.server import ROOT
 
 DOCUMENT = '{"id": 1, "t": 12345678, "to": "user@example.com", "k": "w"}'
 PAYLOAD = f"'{DOCUMENT}'::jsonb"
+NO_HISTORY = ", keep_done => '0'"
+DEFAULTS = ", keep_done => null"
+"""The settings of a queue that has the default history."""
 
 
 def pgmq_file(name: str) -> str:
@@ -27,7 +30,12 @@ def pgmq_schema() -> str:
 
 
 def our_schema(settings: str = "", root: Path = ROOT) -> str:
-    """Return the script that installs pgq_sql with one queue."""
+    """Return the script that installs pgq_sql with one queue.
+
+    Like most of its peers, the queue keeps no history, unless `settings` has `keep_done`.
+    """
+    if "keep_done" not in settings:
+        settings += NO_HISTORY
     schema = (root / "sql/pgq_sql.sql").read_text()
     return f"{schema}\nselect pgq_sql.create_queue('bench'{settings});"
 

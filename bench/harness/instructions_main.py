@@ -8,6 +8,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import timedelta
 
 from pgq_sql import Client, RunningJob, Worker
 from pgq_sql.tasks import Tasks
@@ -44,8 +45,8 @@ def main(client: Client) -> None:
     """Run each workload with each number of jobs."""
     tasks = Tasks(client)
     task = tasks.task(name="send", queue="tasks")(send)
-    client.create_queue("tasks")
-    client.create_queue("plain")
+    client.create_queue("tasks", keep_done=timedelta(0))
+    client.create_queue("plain", keep_done=timedelta(0))
     instrument = ["callgrind_control", "--instr=on", str(os.getpid())]
     subprocess.run(instrument, check=True, capture_output=True)
     for jobs in RUNS:

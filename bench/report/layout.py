@@ -79,6 +79,16 @@ TABLES = {
         ENQUEUE,
         Line("Enqueue 1 job with a dedup key", "enqueue", "enqueue with a dedup key"),
         Line("Enqueue 100 jobs", "enqueue-many", "enqueue_many of 100"),
+        Line(
+            "Claim and ack 1 job, default settings",
+            "claim-1",
+            "claim and ack of 1 with default settings",
+        ),
+        Line(
+            "Claim and ack 100 jobs, default settings",
+            "claim-100",
+            "claim and ack of 100 with default settings",
+        ),
         Line("Claim and ack 1 job", "claim-1", "claim and ack of 1"),
         Line("Claim and ack 100 jobs", "claim-100", "claim and ack of 100"),
         Line("Claim and ack 1 job, with history", "history-1", "claim and ack of 1 with history"),

@@ -1,6 +1,7 @@
 """Compares each SQL call with its counterpart in pgmq.
 
 pgmq has no dedup keys, so an enqueue with one is compared with the plain `pgmq.send`.
+A row keeps no history unless it has history or default settings.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 from functools import partial
 
 from bench.harness.contenders import (
+    DEFAULTS,
     claim,
     enqueue,
     enqueue_many,
@@ -34,14 +36,18 @@ SCENARIOS = [
         send_batch(100),
     ),
     *(
-        pair(
+        Scenario(
             f"claim-{n}",
-            # In a small batch, both spend most of the time on the start of statements and commits.
-            Row(f"claim and ack of {n}", "pgq_sql", "pgmq", 1.4 if n == 100 else 1.0),
-            claim(n),
-            read(n),
+            partial(
+                throughput, {"defaults": claim(n, DEFAULTS), "pgq_sql": claim(n), "pgmq": read(n)}
+            ),
+            [
+                Row(f"claim and ack of {n} with default settings", "defaults", "pgmq", by_default),
+                Row(f"claim and ack of {n}", "pgq_sql", "pgmq", without_history),
+            ],
         )
-        for n in (1, 100)
+        # In a small batch, both spend most of the time on the start of statements and commits.
+        for n, by_default, without_history in ((1, 0.95, 1.0), (100, 1.0, 1.4))
     ),
     *(
         pair(

@@ -120,7 +120,7 @@ class Fleet:
 def _schema(library: TaskLibrary) -> str:
     if library is PROCRASTINATE:
         return distribution(library.name).locate_file("procrastinate/sql/schema.sql").read_text()
-    queues = "".join(f"select pgq_sql.create_queue('{name}');" for name in QUEUES)
+    queues = "".join(f"select pgq_sql.create_queue('{name}', keep_done => '0');" for name in QUEUES)
     return (library.root / "sql/pgq_sql.sql").read_text() + queues
 
 

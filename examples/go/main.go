@@ -164,7 +164,7 @@ func waitAdvice(session *sql.Conn) (pollMs int64, ends time.Time) {
 	return pollMs, time.Now().Add(milliseconds(validMs))
 }
 
-// sweep takes turns with the other consumers until ctx ends. Only a sweep removes expired history.
+// sweep takes turns with the other consumers until ctx ends. A sweep truncates expired history.
 func sweep(ctx context.Context, db *sql.DB) {
 	for ctx.Err() == nil {
 		pause := value[float64](db, "select date_part('epoch', pgq_sql.reserve_sweep())")

@@ -98,7 +98,7 @@ async function claim(n) {
   return rows.length;
 }
 
-// Consumers take turns to sweep, about once a minute in all. Only a sweep removes expired history.
+// Consumers take turns to sweep, about once a minute in all. A sweep truncates expired history.
 async function sweep(signal) {
   while (!signal.aborted) {
     const pause = await value(pool, "select date_part('epoch', pgq_sql.reserve_sweep())");

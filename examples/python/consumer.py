@@ -80,7 +80,7 @@ def wait_begin(session: psycopg.Connection[Any]) -> None:
 
 
 def sweep() -> None:
-    """Take turns with the other consumers to sweep. Only a sweep removes expired history."""
+    """Take turns with the other consumers to sweep. A sweep truncates expired history."""
     while not stopping.is_set():
         if pause := client.reserve_sweep():
             stopping.wait(pause.total_seconds())

@@ -87,12 +87,12 @@ def result_of(job_id: int, found: JobResult | None) -> Any:
     if found is None:
         raise ResultNotKept(
             f"job {job_id} does not exist, or its result was not kept",
-            hint="Enqueue the job with keep_done, and commit before waiting.",
+            hint="Commit before waiting. A finished job is kept only for its keep_done.",
         )
     if found.state == "live":
         raise ResultNotKept(
             f"the result of job {job_id} will not be kept",
-            hint="Set keep_done on the job, or on its queue before the enqueue.",
+            hint="Its keep_done is 0. Set keep_done on the job, or on its queue before the enqueue.",
         )
     if found.state == "done":
         return found.result

@@ -27,7 +27,7 @@ _ADVICE = {
     ("queue_name", "routing_key", "_queue_name"): "use queue",
     ("actor_name",): "use name in @tasks.task()",
     ("ignore_result", "store_results", "result_ttl", "keep_result"): (
-        "a result is kept only with keep_done"
+        "use keep_done, which is a timedelta"
     ),
     ("failure_ttl",): "use keep_dead, which is a timedelta",
     ("link_error", "on_retry_exhausted"): "use on_failure",

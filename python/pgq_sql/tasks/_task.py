@@ -172,7 +172,7 @@ class TaskJob(Generic[T]):
     def status(self) -> State | None:
         """Return the job's state, or None if the job is not stored.
 
-        A done or cancelled job is stored only with `keep_done`. A job that has moved to a
+        A done or cancelled job is stored for its `keep_done`. A job that has moved to a
         dead-letter queue is dead. A change in an open transaction may show only after the commit.
         """
         client = self._reader()

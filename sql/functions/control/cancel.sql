@@ -35,6 +35,8 @@ Cancels a job, even if it is running.
 Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
 nothing if the job has unfinished children and `cascade` is false.
 
+A new job can take the external id of the cancelled one, which then cannot be restored.
+
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
 channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue. Expiry, an
 ancestor's death and dropping or moving the queue also send the id.

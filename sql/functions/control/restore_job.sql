@@ -36,7 +36,7 @@ $$;
 comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
-A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and

@@ -1,10 +1,10 @@
 -- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
--- of a job that on_dead has cancelled. Returns null for any other job.
+-- of a cancelled job. Returns null for any other job.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  History keeps such a job for longer than its keep_done. That time only serves
---         restore_job, and must not make a producer drop new work.
+-- Notes:  The job's work is not done, so its history must not make a producer drop new work. Only a
+--         job that on_dead has cancelled can keep its ids:
 --         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
 --         external id. The new job would lack that prerequisite, so the old one keeps its id.
 --         So does a job with an acked descendant, whose work a new tree would repeat.
@@ -20,21 +20,24 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  kept_until timestamptz;
+  by_on_dead boolean;
 begin
   if job_id is null or exists (select from job j where j.id = job_id) then
     return null;
   end if;
-  select d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') into kept_until
-  from done_job d where d.id = job_id and d.restore_data ? 'cause';
+  -- `= 'cancelled'` would let the planner scan the index of irregular jobs.
+  select d.restore_data ? 'cause' into by_on_dead
+  from done_job d where d.id = job_id and d.outcome <> 'acked';
   if not found then
     return null;
+  elsif by_on_dead is not true then
+    return true;
   end if;
-  return kept_until <= _now()
-    and not exists (
+  return not exists (
       select from unnest(depends_on) u (id)
       where not exists (
-        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0)
+        and not _has_succeeded(u.id))
     and not exists (
       select
       from link l, lateral (

@@ -49,6 +49,14 @@ begin
       and (j.token = 0 or _tree_node() <> 'tree');
   end if;
   if cardinality(depends_on) > 0 then
+    -- A producer that repeats its calls gets a done job for that job's external id. The test for a
+    -- live job spares most dependencies the search of history.
+    depends_on := array(
+      select u.id from unnest(depends_on) u (id)
+      where case when exists (select from job j where j.id = u.id offset 0) then true
+        else not _has_succeeded(u.id) end);
+  end if;
+  if cardinality(depends_on) > 0 then
     perform _add_dependencies(ids, depends_on);
   end if;
 end

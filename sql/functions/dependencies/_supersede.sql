@@ -1,9 +1,10 @@
 -- _supersede: records that a new job takes the external id of a cancelled job. Returns false if
--- that job has left history.
+-- that job has been restored or has left history.
 --
 -- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
 -- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
--- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done.
+-- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done. A job that a
+--         caller has cancelled has none.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -19,8 +20,9 @@ declare
   staying_dead bigint[];
   live_id bigint;
 begin
-  update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-  where d.id = _supersede.job_id;
+  -- A job that was cancelled under release 0001 has no restore_data.
+  update done_job d set restore_data = coalesce(d.restore_data, '{}') || '{"resubmitted": true}'
+  where d.id = _supersede.job_id and d.outcome <> 'acked';
   if not found then
     return false;
   end if;

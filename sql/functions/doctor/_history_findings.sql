@@ -10,8 +10,7 @@ volatile
 set search_path from current
 as $$
 declare
-  swept_at constant timestamptz := (
-    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  swept_at constant timestamptz := _last_sweep_at();
   clock constant timestamptz := _now();
   -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
   yesterday constant date := (clock at time zone 'UTC')::date - 1;
@@ -25,7 +24,7 @@ begin
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
         yesterday, coalesce(swept_at::text, 'never')),
-      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+      format('Claims have not removed them. Start a worker with sweeps on. Or, under READ '
         'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
 end

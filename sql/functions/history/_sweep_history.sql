@@ -21,7 +21,7 @@ declare
   removed bigint := 0::bigint;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
-  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+  if not _try_history_lock() then
     return removed;
   end if;
   for part in
@@ -33,7 +33,7 @@ begin
       if upper(days) <= today then
         expired := expired || part;
       elsif lower(days) < today then
-        removed := removed + _delete_history(part, today);
+        removed := removed + _delete_expired_history(part, today, 100000);
       end if;
     exception when lock_not_available then
       null;

@@ -55,7 +55,7 @@ Returns whether and how a job has ended, or no row if it is not stored.
 `letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
 job that failed and that job's error.
 
-`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+`kept` is false for a live job whose `keep_done` is 0, which discards its result, and for a done
 job that was acked without a result.
 
 An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`

@@ -91,6 +91,7 @@ as $$
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
       ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),

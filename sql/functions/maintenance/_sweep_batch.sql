@@ -1,6 +1,7 @@
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
--- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
+-- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue, _sweep_side_rows and
+--         _trim_unswept_history.
 -- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -31,14 +32,15 @@ begin
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
 
-  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
-  -- passes all deleted rows that a held snapshot can see.
+  -- Side rows and expired history are not indexed by queue. A session checks them only once a
+  -- minute, because the scan passes all deleted rows that a held snapshot can see.
   if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
     perform _spend_budget('shared', max_side_rows);
-    if _sweep_side_rows(max_side_rows) then
+    -- Unlike OR, the array runs both tasks.
+    if true = any (array[_sweep_side_rows(max_side_rows), _trim_unswept_history(clock)]) then
       return true;
     end if;
     perform _record_side_row_sweep(clock);

@@ -2,8 +2,8 @@
 --
 -- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
---         function, which workers call in turns (reserve_sweep).
+-- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and the truncation
+--         of history need this function, which workers call in turns (reserve_sweep).
 --         It scans each lane from its start. While a snapshot is held, that scan passes every job
 --         finished since, so call it about once a minute.
 create or replace function sweep(n integer default 1000)

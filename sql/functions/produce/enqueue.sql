@@ -150,7 +150,7 @@ Arguments:
   parent_id: A live job that runs after its children have ended. A running job may add children, and
     then runs again after them, even if they end before its ack. See also `wait_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning.
+    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
@@ -158,10 +158,9 @@ Arguments:
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
-    has cancelled. It is case-sensitive, and Python sends a UUID in lower case with hyphens. It also
-    names the job's dead letter, so export both queues together. A job that the call finds by its
-    dedup key gains the id.
+    stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
+    case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
+    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.

@@ -19,7 +19,7 @@ declare
     "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
-    "keep_done": null,
+    "keep_done": "48 hours",
     "keep_dead": "9007199254740 ms",
     "dead_letter_queue": null,
     "policy": "standard",

@@ -105,7 +105,7 @@ Arguments:
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
-  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_done: How long done and cancelled jobs are kept. 0 keeps none. Null means 2 days.
   keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
     expired is still deleted after 14 days, with the descendants that died with it.
   dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.

@@ -13,6 +13,7 @@ from pgq_sql import Client, QueueNotFound
 SECOND, MINUTE, HOUR, DAY = (timedelta(seconds=n) for n in (1, 60, 3600, 86400))
 LEASE, BACKOFF = 30 * SECOND, 10 * SECOND
 QUEUE = {
+    "keep_done": timedelta(0),
     "max_attempts": 10,
     "visibility_timeout": LEASE,
     "retry_backoff": "fixed",

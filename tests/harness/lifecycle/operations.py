@@ -77,6 +77,13 @@ def pop(cell):
     record(cell, "done")
 
 
+@operation("purge history", "purge_history", job={"keep_done": HOUR}, slow=True)
+def purge_history(cell):
+    ack(cell, "one")
+    assert cell.client.purge_history(cell.q) >= 1
+    cell.expected.discarded = True
+
+
 @operation("discard done", "ack_and_keep discard_done", slow=True)
 def discard_done(cell):
     job = cell.claim()

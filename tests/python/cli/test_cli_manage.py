@@ -287,6 +287,17 @@ def test_restore_dead_letter_and_discard_done(database, client):
     assert pgq(database, "restore", "2", fails=True).out.split()[2:] == ["2", "gone"]
 
 
+def test_purge_history(database, client, monkeypatch):
+    monkeypatch.setattr("pgq_sql.cli._commands.queues.HISTORY_BATCH", 2)
+    client.enqueue_many("mails", [1, 2, 3, 4])
+    client.pop("mails", 3)
+    pgq(database, "purge", "mails", "--history", fails=True)
+    assert "typo" in pgq(database, "purge", "mails", "typo", "--history", "--yes", fails=True).err
+    removed = pgq_json(database, "purge", "mails", "--history", "--yes")
+    assert removed == [{"queue": "mails", "removed": 3}]
+    assert [job.job_id for job in client.list_jobs()] == [4]
+
+
 def test_release_key(database, client):
     client.enqueue("mails", dedup_key="k")
     released = {"queue": "mails", "dedup_key": "k", "released": True}

@@ -296,6 +296,7 @@ def call_every_method(call, role, forever):
     message = {"id": "0" * 36, "payload": PAYLOAD, "headers": None, "options": {}}
     record("deliver_outbox", "restorable", [message], dedup_for=timedelta(1))
     record("discard_done", restorable)
+    record("purge_history", "q")
     record("reserve_sweep", timedelta(microseconds=1))
     record("sweep_queue", "restorable", 10)
     record("grant_access", role, "producer")

@@ -78,7 +78,7 @@ def test_a_dead_letter_that_is_claimed_during_a_replay_stays(sessions):
 
 CHILD_WITH_LETTERS = [
     "create_queue('letters')",
-    "create_queue('parts', dead_letter_queue => 'letters')",
+    "create_queue('parts', keep_done => '0', dead_letter_queue => 'letters')",
     "enqueue('q', on_dead => 'run')",
     "enqueue('parts', parent_id => 1)",
 ]

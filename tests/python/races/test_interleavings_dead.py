@@ -87,7 +87,7 @@ LETTER = "array_agg(letter_id) from redrive_queue('letters', 1)"
 CLAIM_LETTER = "job_id from claim('letters', 'w')"
 
 sent = [
-    "create_queue('letters')",
+    "create_queue('letters', keep_done => '0')",
     "alter_queue('q', dead_letter_queue => 'letters')",
     *dead,
 ]
@@ -147,7 +147,7 @@ def test_dead_letter_is_redriven_once(stage, race):
 
 
 DEAD_LETTER = "dead_letter(1, 1)"
-running = ["create_queue('letters')", "enqueue('q')", "claim('q', 'w')"]
+running = ["create_queue('letters', keep_done => '0')", "enqueue('q')", "claim('q', 'w')"]
 SET_DLQ = "alter_queue('q', dead_letter_queue => 'letters')"
 RESET_DLQ = "alter_queue('q', reset => '{dead_letter_queue}')"
 DROP_DLQ = "drop_queue('letters')"
@@ -249,7 +249,7 @@ DLQ_USERS = "count(*) from queues where dead_letter_queue = 'letters'"
         ),
         Race(
             running,
-            "create_queue('r', dead_letter_queue => 'letters')",
+            "create_queue('r', keep_done => '0', dead_letter_queue => 'letters')",
             DROP_DLQ,
             "JQ004",
             [(1, "running", 1, 1)],
@@ -259,7 +259,7 @@ DLQ_USERS = "count(*) from queues where dead_letter_queue = 'letters'"
         Race(
             running,
             DROP_DLQ,
-            "create_queue('r', dead_letter_queue => 'letters')",
+            "create_queue('r', keep_done => '0', dead_letter_queue => 'letters')",
             "JQ001",
             [(1, "running", 1, 1)],
             waits=True,

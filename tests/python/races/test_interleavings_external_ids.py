@@ -31,6 +31,9 @@ REDRIVE = "job_id from redrive('{2}')"
 REPEATED = [(1, "cancelled", 0, 0), (2, "ready", 0, 0), (3, "ready", 0, 0)]
 RESTORE, DISCARD = "restore_job(2)", "discard_done(2)"
 RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "ready", 0, 0)]
+# A caller cancels job 1, which has the id and stays in history.
+KEPT = ["alter_queue('q', keep_done => '1 day')", PUT, "cancel(1)"]
+TAKEN = [(1, "cancelled", 0, 0), (2, "ready", 0, 0)]
 
 
 @pytest.mark.parametrize(
@@ -50,6 +53,12 @@ RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "
         Race(CANCELLED, RESTORE, PUT, 2, RESTORED, waits=True),
         Race(CANCELLED, RESTORE, PUT, "40001", RESTORED, waits=True, isolation="repeatable read"),
         Race(CANCELLED, DISCARD, PUT, 3, RESUBMITTED[1:], waits=True),
+        Race(KEPT, PUT, PUT, 2, TAKEN, waits=True),
+        Race(KEPT, PUT, "restore_job(1)", "duplicate", TAKEN, waits=True),
+        Race(KEPT, PUT, "restore_job(1)", "restored", FIRST, waits=True, commits=False),
+        Race(KEPT, "restore_job(1)", PUT, 1, FIRST, waits=True),
+        Race(KEPT, "restore_job(1)", "purge_history('q')", 0, FIRST, waits=True),
+        Race(KEPT, "purge_history('q')", PUT, 2, SECOND, waits=True),
         Race(DEAD_CHILD, PUT, REDRIVE, 2, REPEATED, waits=True),
         Race(DEAD_CHILD, REDRIVE, PUT, 1, [(1, "waiting", 0, 0), *SECOND], waits=True),
         Race(

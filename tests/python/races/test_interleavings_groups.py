@@ -48,7 +48,7 @@ def test_enqueue_races_with_finishing_the_group_head(stage, given, end, commits)
     stage.race(Race(given, ENQUEUE, end, result, final_jobs, commits=commits, then=after))
 
     # Repeat with the two calls swapped.
-    stage.fresh("create_queue('q', retry_delay => '0')")
+    stage.fresh("create_queue('q', keep_done => '0', retry_delay => '0')")
     if commits:
         final_jobs = [*left, SECOND_RUNS, *([THIRD_WAITS] if given == parked else [])]
         after = {NEXT: 2}

@@ -84,7 +84,10 @@ def test_concurrent_calls(stage, race):
 
 
 def test_a_claim_skips_a_locked_expired_job_of_another_queue(stage):
-    given = ["create_queue('other')", *["enqueue('other', expires_in => '1 h')"] * 2]
+    given = [
+        "create_queue('other', keep_done => '0')",
+        *["enqueue('other', expires_in => '1 h')"] * 2,
+    ]
     stage.race(Race(given, "cancel(1)", late(CLAIM), None, [(2, "dead", 0, 0)]))
 
 

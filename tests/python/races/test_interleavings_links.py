@@ -18,7 +18,10 @@ CLAIM = "job_id from claim('q', 'w')"
 REDRIVE = "job_id from redrive('{1}')"
 REDRIVE_ALL = "count(*) from redrive(queue => 'q')"
 STRANDED = "count from sweep() where task = 'stranded'"
-LETTERS = ["create_queue('letters')", "alter_queue('q', dead_letter_queue => 'letters')"]
+LETTERS = [
+    "create_queue('letters', keep_done => '0')",
+    "alter_queue('q', dead_letter_queue => 'letters')",
+]
 
 child_running = [ENQUEUE, CLAIM, ADD_CHILD, CLAIM]
 dead_tree = [ENQUEUE, CLAIM, ADD_CHILD, ADD_CHILD, "dead_letter(1, 1)"]

@@ -188,6 +188,7 @@ task_stats('b')
 list_workers()
 workers
 purge_queue('b')
+purge_history('b')
 drop_queue('c')
 drop_queue('c', true)
 schema_version()

@@ -99,6 +99,7 @@ def test_a_task_job_needs_it_to_cancel(client, dsn_with):
 
 
 def test_commands_accept_it_for_named_jobs_and_pauses(client, conn, dsn_with):
+    client.alter_queue("q", keep_done=timedelta(0))
     for key in "abc":
         client.enqueue("q", dedup_key=key, delay=HOUR)
     commands = """promote 1; dead-letter 1; redrive 1; dead-letter 1; discard 1; cancel 2

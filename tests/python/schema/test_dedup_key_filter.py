@@ -1,5 +1,7 @@
 """Filters select jobs by their dedup key."""
 
+from datetime import timedelta
+
 import pytest
 from starlette.testclient import TestClient
 
@@ -49,6 +51,7 @@ def test_it_does_not_read_the_backlog(client, conn):
 
 
 def test_the_command_line_and_the_dashboard_accept_it(client, database):
+    client.alter_queue("q", keep_done=timedelta(0))
     for key in ("event 7", "event 8"):
         client.enqueue("q", dedup_key=key)
     with TestClient(create_app(database, auth=lambda _: True)) as web:

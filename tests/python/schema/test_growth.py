@@ -182,6 +182,7 @@ CALLS = {
     "pause_queue_until": "pause_queue_until('q', duration => '1 hour')",
     "resume_queue": "resume_queue('q')",
     "purge_queue": "purge_queue('plain')",
+    "purge_history": "purge_history('plain')",
     "drop_queue": "drop_queue('plain', true)",
     "export_jobs": ["export_jobs('{{plain}}')", "export_jobs('{{routed,letters}}')"],
     "import_jobs": "import_jobs({export})",

@@ -81,7 +81,7 @@ def used_tables(shards, tables):
 
 def check_views(cell, expected):
     job = cell.job() or cell.letter()
-    keeps = "keep_done" in cell.options | cell.settings and not expected.discarded
+    keeps = bool((cell.settings | cell.options)["keep_done"]) and not expected.discarded
     ended = {"done": keeps, "cancelled": keeps, "dead": True, "removed": False}
     assert bool(job) == ended.get(expected.fate, True)
     if job is None:

@@ -82,6 +82,7 @@ def test_history_expires_without_ddl(conn, admin):
     assert conn.execute(HISTORY).fetchone() == (0,)
     conn.execute("""
         set test.ahead = '3 days';
+        select pgq_sql.reserve_sweep();  -- or the claim would delete the history
         select pgq_sql.alter_queue('q', keep_done => '40 days');
         select pgq_sql.enqueue('q'), pgq_sql.pop('q')""")
     assert [conn.execute(HISTORY).fetchone() for _ in range(2)] == [(1,), (0,)]

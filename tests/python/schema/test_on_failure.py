@@ -68,6 +68,7 @@ def test_every_cause_of_death_enqueues_one_job(client, conn):
 
 
 def test_other_ends_enqueue_nothing(client, conn):
+    client.alter_queue("q", keep_done=timedelta(0))
     client.enqueue("q", retry_delay=timedelta(0), options=HOOK)
     (job,) = client.claim("q", "w")
     client.retry(job.job_id, job.token)

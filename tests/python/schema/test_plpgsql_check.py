@@ -12,7 +12,7 @@ ACCEPTED = {
     ("_index_history", "text type variable is not sanitized"),
     ("_index_unused_history", "text type variable is not sanitized"),
     # The checker cannot read dynamic SQL. One deletes, the other needs a new snapshot.
-    ("_delete_history", "routine is marked as VOLATILE, should be STABLE"),
+    ("_delete_expired_history", "routine is marked as VOLATILE, should be STABLE"),
     ("_expiry_days", "routine is marked as VOLATILE, should be STABLE"),
     # They use a table's OID, which changes on restore.
     ("_idle_lock_key", "routine is marked as STABLE, should be IMMUTABLE"),

@@ -1,5 +1,7 @@
 """A redrive in batches reaches every job that can return, or warns that jobs may be left."""
 
+from datetime import timedelta
+
 import psycopg
 import pytest
 
@@ -60,6 +62,7 @@ def redrive(client, n, **options):
 @pytest.mark.parametrize("n", [1, 2, 3, 2**31 - 1])
 @pytest.mark.parametrize("skipped", [orphan, superseded])
 def test_each_batch_has_the_oldest_n_jobs_that_can_return(client, warnings, skipped, n):
+    client.alter_queue("q", keep_done=timedelta(0))
     staying, returning = [], []
     for kind in "sssrsrrssssssrs":
         if kind == "s":

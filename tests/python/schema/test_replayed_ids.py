@@ -45,6 +45,7 @@ def test_the_id_leads_to_the_job_after_each_replay(client):
 
 
 def test_a_job_without_history_is_not_dead_after_it_has_succeeded(client):
+    client.alter_queue("q", keep_done=timedelta(0))
     job_id = client.enqueue("q").job_id
     die(client)
     replay(client)

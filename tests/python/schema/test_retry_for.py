@@ -145,7 +145,7 @@ def test_the_later_of_retry_for_and_max_attempts_applies_to_a_task(client, conn,
 
     drain(client, tasks)
     states = [job.state for job in client.list_jobs()]
-    assert sorted(states) == ["dead", "dead", "scheduled", "scheduled"]
+    assert sorted(states) == ["dead", "dead", "done", "scheduled", "scheduled"]
 
 
 def test_a_pickled_schedule_keeps_the_option():

@@ -271,6 +271,7 @@ def test_failing_jobs_are_linked_in_every_state(client, at, database):
 
 class TestSkippedTicks:
     def test_until_the_next_run(self, client, at, web, database):
+        client.alter_queue("q", keep_done=timedelta(0))
         client.schedule("often", "q", every=timedelta(seconds=10), overlap="skip")
         at(10)
         (job,) = client.claim("q", "w")

@@ -116,6 +116,7 @@ def test_an_operator_reopens_a_step(client):
 
 
 def test_failures_end_with_their_job(client, conn):
+    client.alter_queue("q", keep_done=timedelta(0))
     job = client.enqueue("q", dedup_key="k").job_id
     lease = claim(client)
     fail_for_good(client, lease)
@@ -147,7 +148,7 @@ def test_each_wait_returns_the_children_of_its_stage(client, group):
     assert client.wait_for_children(*lease, "1") == ChildrenWait("ended", 1)
     assert client.get_job(job).attempt == 1
     client.ack(*lease)
-    assert client.get_job(job) is None
+    assert client.get_job(job).state == "done"
 
 
 def test_on_dead_applies_to_a_child_that_died_before_the_wait(client):

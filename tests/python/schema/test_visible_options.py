@@ -96,6 +96,7 @@ def test_options_of_live_cancelled_and_acked_jobs(client):
 
 
 def test_the_latest_follow_up_job_is_shown_before_and_after_a_redrive(client, conn, die):
+    client.alter_queue("q", keep_done=timedelta(0))
     job_id = client.enqueue("q", options=HOOK).job_id
     for _ in range(2):
         dead_id = die(job_id)
@@ -226,6 +227,6 @@ def test_an_unlimited_retention_is_shown_as_forever(client, conn, database):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         for path in ("/jobs/1", "/jobs/2", "/schedules", "/queue?name=kept"):
             assert "<dt>Keep done</dt><dd>forever" in web.get(path).text, path
-        assert "<dt>Keep done</dt><dd>0 s" in web.get("/queue?name=q").text
+        assert "<dt>Keep done</dt><dd>2 d" in web.get("/queue?name=q").text
     for command in ("job 1", "job 2", "schedules show s"):
         assert pgq(database, *command.split()).out.count("forever") == 2, command

@@ -47,11 +47,11 @@ end
 $$;
 
 select throws_ok(
-  format($$ select create_queue('q', options => '{"max_crashes": %s}') $$, v), '22023',
+  format($$ select create_queue('q', keep_done => '0', options => '{"max_crashes": %s}') $$, v), '22023',
   format('max_crashes is %s but must be an integer from 4 to 1000000, or unlimited()', v))
 from unnest(array['3', '4.5', '"5"', '1000001']) v;
 
-select create_queue(name, max_attempts => 42, options => '{"max_crashes": 4}')
+select create_queue(name, keep_done => '0', max_attempts => 42, options => '{"max_crashes": 4}')
 from unnest('{plain,ordered,batch,limited,q,failing,slow,routed,keyed}'::text[]) name;
 select alter_queue('limited', max_running => 8);
 select is(pg_temp.consume('plain', null), 'plain3:dead:4', 'the other jobs of a claim survive');
@@ -60,13 +60,13 @@ select is(pg_temp.consume('ordered', 6), 'ordered3:dead:4', 'also in ordered gro
 select is(pg_temp.consume('batch', 1, true), 'batch3:dead:4', 'also in a batch of one group');
 
 -- A healthy job that has shared three crashes meets a second job that kills its workers.
-select create_queue('two', max_attempts => 42, options => '{"max_crashes": 6}');
+select create_queue('two', keep_done => '0', max_attempts => 42, options => '{"max_crashes": 6}');
 select enqueue('two', '"healthy"'), pg_temp.crash('two', 3);
 select enqueue('two', '"second"'), pg_temp.crash('two', 2);
 select is(pg_temp.take('two'), 'healthy', 'with a limit of 6, it survives and then runs alone');
 select drop_queue('two', force => true);
 
-select create_queue('hooks'), enqueue('q', '"a"', options => '{"on_failure": {"queue": "hooks"}}');
+select create_queue('hooks', keep_done => '0'), enqueue('q', '"a"', options => '{"on_failure": {"queue": "hooks"}}');
 select pg_temp.crash('q', 2);
 select is_empty('select * from crashing_jobs()', 'two crashes are not reported');
 select pg_temp.crash('q', 1);
@@ -115,7 +115,7 @@ select is(pg_temp.listed('slow'), 'c:ready:7', 'it restarts the count');
 select pg_temp.crash('slow', 1);
 select is(pg_temp.listed('slow'), 'c:dead:8', 'a lease that ends earlier is a crash');
 
-select create_queue('letters'), alter_queue('routed', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'), alter_queue('routed', dead_letter_queue => 'letters');
 select enqueue('routed', '"d"'), pg_temp.crash('routed', 4);
 select matches((select payload::text from jobs where queue = 'letters'), 'max_crashes reached',
   'the dead letter has the error');
@@ -130,7 +130,7 @@ select pg_temp.pass('10 min');
 select isnt((select job_id from enqueue('keyed', '"f"', dedup_key => 'k')), pg_temp.id('e'),
   'a job that the next sweep dead-letters absorbs no enqueue');
 
-select create_queue(name, max_attempts => 42, options => '{"max_crashes": 4}')
+select create_queue(name, keep_done => '0', max_attempts => 42, options => '{"max_crashes": 4}')
 from unnest('{lasting,pair}'::text[]) name;
 select enqueue('lasting', '"g"'), pg_temp.crash('lasting', 3);
 select pg_temp.take('lasting'), pg_temp.settle('release', 'g'), pg_temp.crash('lasting', 3);

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 select plan(17);
-select create_queue('q'), create_queue('kept', keep_done => '1 day');
+select create_queue('q', keep_done => '0'), create_queue('kept', keep_done => '1 day');
 
 select is_empty($$ select * from pop('q') $$, 'an empty queue returns no row');
 select enqueue('q', '"low"', priority => -1);

@@ -37,14 +37,14 @@ begin
 end
 $$;
 
-select create_queue('plain'), create_queue('three', max_attempts => 3),
-  create_queue('limited', max_running => 50);
+select create_queue('plain', keep_done => '0'), create_queue('three', keep_done => '0', max_attempts => 3),
+  create_queue('limited', keep_done => '0', max_running => 50);
 select is(pg_temp.consume('plain'), 'plain1:dead', 'only the job that crashes its worker dies');
 select is(pg_temp.consume('three'), 'three1:dead', 'three attempts are enough');
 select is(pg_temp.consume('limited'), 'limited1:dead', 'the same holds under a limit');
 
-select create_queue('q', max_attempts => 10), create_queue('r', rate_limit => 6, rate_interval => '5 min');
-select create_queue('s');
+select create_queue('q', keep_done => '0', max_attempts => 10), create_queue('r', keep_done => '0', rate_limit => 6, rate_interval => '5 min');
+select create_queue('s', keep_done => '0');
 select pg_temp.fill('s', 1), pg_temp.fill('q', 10), pg_temp.fill('r', 6);
 select pg_temp.claimed('q', 'w'), pg_temp.claimed('r', 'w'), pg_temp.claimed('s', 'w'), pg_temp.later();
 select is((select count(*) from suspect), 0::bigint, 'the rows of ended jobs are removed');
@@ -70,7 +70,7 @@ select is(pg_temp.take('q', 2), 'q2', 'after three crashes a worker gets one');
 select is(pg_temp.take('s'), '', 'and no other suspect while it holds that one');
 select is((select count(*) from pop('q', 10)), 2::bigint, 'pop is not limited');
 
-select create_queue('g');
+select create_queue('g', keep_done => '0');
 select pg_temp.put_group('a b c d e f', 'k', 'g');
 select pg_temp.take_group('g'), pg_temp.later();
 select is(pg_temp.take_group('g'), 'a b c d e f', 'a batch is repeated after one crash');
@@ -87,7 +87,7 @@ insert into suspect select -i, 3, 4, _now(), 'old' from generate_series(1, 1500)
 select _record_suspects('{}');
 select is((select count(*) from suspect where job_id < 0), 500::bigint,
   'a sweep examines a limited number of rows');
-select create_queue('t'), pg_temp.fill('t', 1);
+select create_queue('t', keep_done => '0'), pg_temp.fill('t', 1);
 select pg_temp.claimed('t', 'old'), pg_temp.later();
 select pg_temp.claimed('t', 'old'), pg_temp.later();
 insert into suspect values (0, 3, 4, _now(), 'old');
@@ -95,7 +95,7 @@ select pg_temp.claimed('t', 'old');
 select is((select count(*) from suspect where holder = 'old'), 1::bigint,
   'a claim removes the rows of its worker''s ended jobs');
 
-select create_queue('u'), pg_temp.fill('u', 2);
+select create_queue('u', keep_done => '0'), pg_temp.fill('u', 2);
 update job set last_error = 'lease expired' where payload in ('"u1"', '"u2"');
 insert into suspect select job_id, 1, 1, _now() from jobs where queue = 'u';
 select claim('u', 'slow', 1, '1 s');

@@ -13,7 +13,7 @@ returns text language sql as $$
   select string_agg(outcome, ', ') from change_jobs($1, $2, dry_run => $3, cascade => $4)
 $$;
 
-select create_queue('q'), enqueue('q', '"a"'), enqueue('q', '"b"', delay => '1 hour');
+select create_queue('q', keep_done => '0'), enqueue('q', '"a"'), enqueue('q', '"b"', delay => '1 hour');
 select is(pg_temp.change('suspend', dry => true), 'suspended, suspended', 'a dry run reports');
 select is(pg_temp.change('cancel', dry => true), 'cancelled, cancelled', 'also for cancel');
 select is(pg_temp.states(), 'a:ready b:scheduled', 'and changes nothing');
@@ -48,7 +48,7 @@ select is(pg_temp.change('cancel', '{"payload_has": "p"}'), 'has children',
   'a child that does not match keeps its parent');
 select is(pg_temp.change('cancel', '{"payload_has": "p"}', cascade => true),
   'cancelled, cancelled', 'cascade includes the child');
-select create_queue('gone'), enqueue('gone', '"dropped"'), enqueue('q', '"last"');
+select create_queue('gone', keep_done => '0'), enqueue('gone', '"dropped"'), enqueue('q', '"last"');
 select dead_letter(job_id, token) from unnest('{gone,q}'::text[]) n, claim(n, 'w');
 select drop_queue('gone', force => true);
 select is(pg_temp.change('redrive', '{"state": "dead"}'), 'parent ended, queue dropped, redriven',

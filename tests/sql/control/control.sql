@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 select plan(75);
-select create_queue('q'), create_queue('kept', keep_done => '1 day');
+select create_queue('q', keep_done => '0'), create_queue('kept', keep_done => '1 day');
 
 -- Replaces all jobs with one job in the given state and returns its id.
 create function pg_temp.job_that_is(state text) returns bigint language plpgsql as $$

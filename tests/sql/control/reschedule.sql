@@ -29,7 +29,7 @@ begin
   return coalesce(drained, '');
 end
 $$;
-select create_queue('q', visibility_timeout => '1 day');
+select create_queue('q', keep_done => '0', visibility_timeout => '1 day');
 
 -- Plain jobs.
 select enqueue('q', '"a"'), enqueue('q', '"b"'), enqueue('q', '"c"', delay => '1 day');
@@ -99,7 +99,7 @@ select pg_temp.pass('1 hour');
 select is(pg_temp.drain(), 's1', 'and runs at that time');
 
 -- Expiry.
-select create_queue('expiring', expires_in => '5 min');
+select create_queue('expiring', keep_done => '0', expires_in => '5 min');
 select enqueue('expiring', '"e1"'), enqueue('expiring', '"e2"', expires_in => '1 min');
 select pg_temp.move('e1', '1 hour'), pg_temp.move('e2', '1 hour');
 select is(array(select expires_at - run_at from jobs order by job_id),

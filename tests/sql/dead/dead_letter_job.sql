@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
 select plan(13);
-select create_queue('q');
+select create_queue('q', keep_done => '0');
 select pg_temp.put_group('a b c d', 'g');
 select pg_temp.take();
 select is(dead_letter_job(pg_temp.id('a')), 'running', 'a running job is not changed');
@@ -25,7 +25,7 @@ select is(pg_temp.states(), 'parent:dead child:dead', 'descendants die with thei
 select redrive(array[pg_temp.id('parent')]);
 select is(pg_temp.take(), 'child', 'a redriven parent waits for its child');
 
-select create_queue('letters'), create_queue('source', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'), create_queue('source', keep_done => '0', dead_letter_queue => 'letters');
 select suspend(job_id) from enqueue('source', '"e"', dedup_key => 'k');
 select is((select count(*) from dedup_keys), 1::bigint, 'a suspended job holds its key');
 select dead_letter_job(pg_temp.id('e'));

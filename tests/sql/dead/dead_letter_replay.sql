@@ -5,10 +5,10 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(59);
 
-select create_queue(name) from string_to_table('letters other', ' ') name;
+select create_queue(name, keep_done => '0') from string_to_table('letters other', ' ') name;
 select create_queue('plain', keep_done => '1 h', retry_delay => '7 s');
 select create_queue('q', keep_done => '1 h', retry_delay => '7 s', dead_letter_queue => 'letters');
-select create_queue('parts', dead_letter_queue => 'other');
+select create_queue('parts', keep_done => '0', dead_letter_queue => 'other');
 
 create function pg_temp.put(payload text, queue text, parent text default null)
 returns void language sql as $$
@@ -63,7 +63,7 @@ select redrive_queue('letters');
 select results_eq($$ select max_attempts, keep_done from jobs $$, $$ values (8, interval '9 h') $$,
   'a dead letter without restore_data gets the current settings');
 select pg_temp.reset();
-select alter_queue(name, reset => '{expires_in,visibility_timeout,keep_done}')
+select alter_queue(name, keep_done => '0', reset => '{expires_in,visibility_timeout}')
 from string_to_table('plain q', ' ') name;
 
 -- A parent keeps the results of its children, in their order.
@@ -141,7 +141,7 @@ select suspend(pg_temp.letter('b'));
 select is((select count(*) from redrive_queue('letters')), 1::bigint, 'a suspended one stays too');
 
 select pg_temp.reset();
-select create_queue('left'), create_queue('right', dead_letter_queue => 'other');
+select create_queue('left', keep_done => '0'), create_queue('right', keep_done => '0', dead_letter_queue => 'other');
 select pg_temp.put('p', 'q'), pg_temp.put('p2', 'plain');
 select pg_temp.put('a', 'left', 'p'), pg_temp.put('b', 'right', 'p2');
 select pg_temp.put('below', 'plain', 'a');
@@ -158,7 +158,7 @@ select cancel(:letter);
 select is(restore_job(:letter), 'restored', 'a cancelled dead letter is restored');
 select redrive_queue('letters');
 select is(pg_temp.states(), 'p:waiting a:waiting b:ready', 'it still has its tree');
-select alter_queue('letters', reset => '{keep_done}');
+select alter_queue('letters', keep_done => '0');
 
 -- A child that died before its run time keeps it.
 select pg_temp.reset();
@@ -177,7 +177,7 @@ select is(pg_temp.take('plain') || ' ' || pg_temp.take('parts'), 'plain plain1 p
 
 -- A dead letter that dies keeps the tree too.
 select pg_temp.dead_tree();
-select create_queue('graveyard');
+select create_queue('graveyard', keep_done => '0');
 select alter_queue('letters', dead_letter_queue => 'graveyard');
 select dead_letter(job_id, token) from claim('letters', 'w');
 select pg_temp.swept();
@@ -248,7 +248,7 @@ select is((select count(*) from change_jobs('replay', '{"group_key": "g"}')), 1:
 select pg_temp.reset();
 
 -- Filters.
-select create_queue(name, dead_letter_queue => 'letters') from string_to_table('gone small', ' ') name;
+select create_queue(name, keep_done => '0', dead_letter_queue => 'letters') from string_to_table('gone small', ' ') name;
 select pg_temp.put('a', 'q'), pg_temp.put('b', 'q'), pg_temp.put('c', 'gone'), pg_temp.put('d', 'small');
 select pg_temp.kill(p) from string_to_table('a b c d', ' ') p;
 select drop_queue('gone', true), alter_queue('small', max_payload => 2);

@@ -5,7 +5,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(18);
 
-select create_queue('q'), create_queue('alerts', policy => 'singleton');
+select create_queue('q', keep_done => '0'), create_queue('alerts', keep_done => '0', policy => 'singleton');
 create function pg_temp.put(payload text, hook jsonb) returns bigint language sql as $$
   select job_id
   from enqueue('q', to_jsonb(payload), options => jsonb_build_object('on_failure', hook))

@@ -4,8 +4,8 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/notify.sql
 select plan(71);
-select create_queue('q', max_attempts => 2, retry_delay => '0');
-select create_queue('other');
+select create_queue('q', keep_done => '0', max_attempts => 2, retry_delay => '0');
+select create_queue('other', keep_done => '0');
 
 -- Creates a dead job and returns its id.
 create function pg_temp.dead(queue text, payload jsonb default '{}') returns bigint language sql

@@ -11,7 +11,7 @@ create function pg_temp.at(moment interval) returns text language sql as
 create function pg_temp.seconds(moment timestamptz) returns numeric language sql as
   $$ select round(extract(epoch from moment - timestamptz '2030-01-01 12:00:00+00'), 1) $$;
 select pg_temp.at('0');
-select create_queue('q', max_attempts => 2), create_queue('other');
+select create_queue('q', keep_done => '0', max_attempts => 2), create_queue('other', keep_done => '0');
 
 -- Enqueues a job with a key and returns "job_id outcome".
 create function pg_temp.put(
@@ -97,7 +97,7 @@ from (values
   ('cancel(1)', '2 inserted'),
   ('release(1, 1); purge_queue(''q'')', '2 inserted'),
   ('release(1, 1); pop(''q'')', '1 existing'),
-  ('drop_queue(''q'', true); create_queue(''q'')', '2 inserted')
+  ('drop_queue(''q'', true); create_queue(''q'', keep_done => ''0'')', '2 inserted')
 ) v (way, expected);
 select pg_temp.after('dead_letter(1, 1); redrive(''{1}'')');
 select is(dedup_key, null, 'a redriven job has no key') from get_job(1);

@@ -5,7 +5,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(9);
 
-select create_queue('letters'), create_queue('q', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'), create_queue('q', keep_done => '0', dead_letter_queue => 'letters');
 create function pg_temp.put(external_id text) returns text language sql as $$
   select outcome from enqueue('q', dedup_key => 'k', dedup_for => '1 day', expires_in => '1 s',
     options => jsonb_build_object('external_id', external_id))

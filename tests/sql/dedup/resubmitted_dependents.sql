@@ -1,11 +1,11 @@
--- A job that on_dead has cancelled keeps a producer from its external id only for its keep_done.
+-- When a producer can take the external id of a job that on_dead has cancelled.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(28);
+select plan(26);
 
-select create_queue('q');
+select create_queue('q', keep_done => '0');
 create function pg_temp.put(name text, keep_done text default '0', depends_on bigint[] default null)
 returns text language sql as $$
   select outcome from enqueue('q', to_jsonb(name), depends_on => depends_on,
@@ -50,13 +50,11 @@ select is(restore_job(job_id), 'suspended', 'a job whose id nobody took can be r
 from old where name = 'restored';
 select is(pg_temp.put('restored'), 'existing', 'and keeps its id');
 
-select is(pg_temp.put('kept'), 'existing', 'keep_done keeps the id');
-select set_config('test.ahead', '61 min', true);
-select is(pg_temp.put('kept'), 'inserted', 'until it ends');
+select is(pg_temp.put('kept'), 'inserted', 'keep_done does not keep the id');
 
 select pg_temp.put('by hand', '1 hour');
 select cancel(pg_temp.id('by hand'));
-select is(pg_temp.put('by hand'), 'existing', 'a job that cancel has ended keeps its id');
+select is(pg_temp.put('by hand'), 'inserted', 'nor that of a job that cancel has ended');
 
 create temp table exported as select array(select * from export_jobs()) as lines;
 select purge_queue('q'), discard_dead(queue => 'q');
@@ -89,7 +87,6 @@ select pg_temp.put('mail', '1 hour', array[pg_temp.id('charge')]);
 select dead_letter_job(pg_temp.id('charge'), 'outage');
 select is(pg_temp.put('ship', '0', array[pg_temp.id('charge')]), 'existing',
   'a repeated submission finds a dependent that no claim has cancelled yet');
-select is(pg_temp.put('mail'), 'existing', 'as does any producer, if that job has keep_done');
 select redrive(array[pg_temp.id('charge')]);
 select from pop('q');
 select is(pg_temp.state('ship'), 'ready', 'the repetition has not cancelled the dependent');

@@ -5,7 +5,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(22);
 
-select create_queue('q', keep_dead => '2 days');
+select create_queue('q', keep_done => '0', keep_dead => '2 days');
 create function pg_temp.put(payload text, other text default null, options jsonb default '{}')
 returns void language sql as $$
   select enqueue('q', to_jsonb(put.payload), options => put.options,

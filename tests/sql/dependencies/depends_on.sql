@@ -21,8 +21,8 @@ as $$
     depends_on => pg_temp.ids(others), on_dead => put.on_dead)
 $$;
 
-select create_queue('q', retry_delay => '0', retry_jitter => '[1,1]', max_attempts => 1);
-select create_queue('r', max_attempts => 1);
+select create_queue('q', keep_done => '0', retry_delay => '0', retry_jitter => '[1,1]', max_attempts => 1);
+select create_queue('r', keep_done => '0', max_attempts => 1);
 
 -- A job waits for all its dependencies.
 select pg_temp.put('a');
@@ -163,7 +163,8 @@ select is(pg_temp.take(), '', 'dependents of a cancelled tree are cancelled');
 select is(pg_temp.take(), '', 'and so is their parent');
 
 -- Replaying a dead letter satisfies a dependency on it.
-select create_queue('letters'), create_queue('s', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'),
+  create_queue('s', keep_done => '0', dead_letter_queue => 'letters');
 select enqueue('s', '"m"');
 select pg_temp.take('s');
 select pg_temp.settle('dead_letter', 'm');

@@ -38,8 +38,8 @@ as $$
   left join seen s on s.job_id = r.child_id
 $$;
 
-select create_queue('q', retry_delay => '0', retry_jitter => '[1,1]', max_attempts => 2);
-select create_queue('r', max_attempts => 1);
+select create_queue('q', keep_done => '0', retry_delay => '0', retry_jitter => '[1,1]', max_attempts => 2);
+select create_queue('r', keep_done => '0', max_attempts => 1);
 
 -- Children of a queued job that tolerates failures, in two queues.
 select enqueue('q', '"p"', on_dead => 'run');
@@ -316,8 +316,8 @@ select is(pg_temp.take_tree() || pg_temp.settle('ack', 'p'), 'p:1acked',
   'drop_queue also unblocks the parent');
 
 -- A dead letter is reported to its parent, and keeps its links until it ends.
-select create_queue('letters');
-select create_queue('s', dead_letter_queue => 'letters', max_attempts => 1);
+select create_queue('letters', keep_done => '0');
+select create_queue('s', keep_done => '0', dead_letter_queue => 'letters', max_attempts => 1);
 select enqueue('s', '"p"', on_dead => 'run');
 select pg_temp.put('a', 'p', 's');
 select is(pg_temp.take_tree(queue => 's') || pg_temp.settle('retry', 'a', ', ''oh'''), 'adead',

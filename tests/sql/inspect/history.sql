@@ -17,7 +17,7 @@ select pg_temp.at('0');
 
 create temp table relations as select oid from pg_class where relnamespace = 'pgq_sql'::regnamespace;
 
-select create_queue('none');
+select create_queue('none', keep_done => '0');
 select create_queue('q', keep_done => '1 day', retry_delay => '0', max_payload => 100);
 
 -- Enqueues and claims one job, and returns its id and token.
@@ -180,7 +180,8 @@ select is_empty(
 select is(pg_temp.swept(), 0::bigint, 'today''s partition is not truncated');
 select is((select count(*) from done_job), (select n from first_day),
   'the hidden rows are still stored');
-select pg_temp.at('3 days');
+-- Without a recent sweep, the claim would delete the rows.
+select pg_temp.at('3 days'), reserve_sweep();
 select enqueue('q', '"later"');
 select alter_queue('q', keep_done => '0');
 select ack(job_id, token) from claim('q', 'w');
@@ -233,7 +234,7 @@ select is((select count(*) from done_jobs where queue = 'midnight'), 2::bigint,
 -- Two turns of the ring, with one job a day for each retention and one sweep a day.
 select create_queue('d' || d, keep_done => d * interval '1 day') from unnest('{1,14,15}'::int[]) d;
 create function pg_temp.run_day(day int) returns bigint language sql as $$
-  select pg_temp.at(day * interval '1 day');
+  select pg_temp.at(day * interval '1 day'), reserve_sweep();
   select ack(job, token) from unnest('{d1,d14,d15}'::text[]) q, pg_temp.held(q);
   select pg_temp.swept();
   select count(*) from done_job;
@@ -272,11 +273,11 @@ select results_eq(
   $$ select payload from dead_jobs where queue = 'forever' $$,
   $$ values (jsonb '"forever"') $$, 'infinity keeps dead jobs forever');
 select throws_ok(
-  format('select create_queue(''bad'', %s => ''-infinity'')', setting), '22023', null,
+  format('select create_queue(''bad'', keep_done => ''0'', %s => ''-infinity'')', setting), '22023', null,
   setting || ' cannot be -infinity')
 from unnest(array['keep_done', 'keep_dead']) setting;
 select throws_ok(
-  format('select create_queue(''bad'', %s => ''infinity'')', setting), '22023', null,
+  format('select create_queue(''bad'', keep_done => ''0'', %s => ''infinity'')', setting), '22023', null,
   setting || ' cannot be infinity')
 from unnest(array['expires_in', 'visibility_timeout', 'retry_delay']) setting;
 \else

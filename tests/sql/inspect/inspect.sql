@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 select plan(72);
-select create_queue('q', keep_done => '1 day', max_attempts => 3), create_queue('other');
+select create_queue('q', keep_done => '1 day', max_attempts => 3), create_queue('other', keep_done => '0');
 
 -- Claims the next job of q and returns its token.
 create function pg_temp.take(worker text default 'w') returns bigint language sql as
@@ -185,7 +185,7 @@ select set_config('test.ahead', '61 s', true);
 select results_eq(
   $$ select dead, dead_last_minute, done_last_minute from queue_stats('q') $$,
   $$ values (1::bigint, 0::bigint, 0::bigint) $$, 'rates cover only the last minute');
-select create_queue('long', visibility_timeout => '1 h');
+select create_queue('long', keep_done => '0', visibility_timeout => '1 h');
 select enqueue('long');
 select claim('long', 'w');
 select set_config('test.ahead', '1 h 63 s', true);

@@ -108,7 +108,7 @@ begin
     perform heartbeat(taken.job_id, taken.token), ack(taken.job_id, taken.token);
   end loop;
 end $$;
-select create_queue('steady'), nextval('job_id_seq') as first_id \gset
+select create_queue('steady', keep_done => '0'), nextval('job_id_seq') as first_id \gset
 create temp view periods as
 select c.* from custom_lease c join queue q on q.id = c.queue_id where q.name = 'steady';
 select pg_temp.consume(30000, 30, '10 s');
@@ -129,7 +129,7 @@ select is(get_started_at(-1), null, 'an unknown job');
 select throws_ok('select get_started_at(null)', '22023', 'job_id must not be null');
 
 -- Each job has a stored start from its first attempt when it begins the second.
-select create_queue('twice', max_running => 9, visibility_timeout => '30 s', retry_delay => '0');
+select create_queue('twice', keep_done => '0', max_running => 9, visibility_timeout => '30 s', retry_delay => '0');
 select pg_temp.put_group('renewed revoked died', null, 'twice'), pg_temp.take('twice');
 select pg_temp.settle(action, 'renewed revoked died') from unnest('{heartbeat,retry}'::text[]) action;
 select pg_temp.second(90010), pg_temp.take('twice'), pg_temp.second(90020);

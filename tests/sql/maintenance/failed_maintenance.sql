@@ -11,7 +11,7 @@ begin
 end
 $$;
 
-select create_queue('q', visibility_timeout => '1 min', keep_dead => '1 min');
+select create_queue('q', keep_done => '0', visibility_timeout => '1 min', keep_dead => '1 min');
 select enqueue('q', '"old"'), enqueue('q', '"abandoned"');
 select pg_temp.take();
 select pg_temp.settle('dead_letter', 'old');

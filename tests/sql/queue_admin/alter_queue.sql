@@ -46,7 +46,7 @@ insert into tried values
   ('retry_max_delay', '1 h', '"01:00:00"'),
   ('retry_jitter', '[1,1]', '"[1,1]"'),
   ('expires_in', '1 day', '"24:00:00"'),
-  ('keep_done', '2 days', '"48:00:00"'),
+  ('keep_done', '3 days', '"72:00:00"'),
   ('keep_dead', '1 h', '"01:00:00"'),
   ('dead_letter_queue', 'letters', '"letters"'),
   ('policy', 'short', '"short"'),
@@ -84,7 +84,7 @@ select is(alter_queue('q'), false, 'no setting, no change');
 select is(
   alter_queue('q', max_attempts => 25, keep_dead => _longest_duration()), false,
   'the current values are no change');
-select is(alter_queue('q', keep_done => '0'), false, 'keep_done 0 equals the default');
+select is(alter_queue('q', keep_done => '2 days'), false, 'keep_done 2 days equals the default');
 select is(alter_queue('q', reset => null), false, 'reset null resets nothing');
 select is((select count(*) from queue), (select n from versions),
   'an unchanged queue gets no new version');
@@ -98,7 +98,7 @@ select results_eq(
   $$ select max_attempts, retry_delay, expires_in from queues where queue = 'q' $$,
   $$ values (3, interval '1 min', null::interval) $$,
   'a value overrides reset; other settings stay');
-select is(alter_queue('q', keep_done => '1 day'), true, 'history is enabled');
+select is(alter_queue('q', keep_done => '1 day'), true, 'history is shortened');
 select is(alter_queue('q', keep_done => '0'), true, 'history is disabled');
 select set_config('test.ahead', '10 s', true);
 select created_at as before from queues where queue = 'q' \gset
@@ -114,7 +114,7 @@ select ok(
 -- Jobs keep the settings they were enqueued with.
 select create_queue('old', max_attempts => 1, visibility_timeout => '10 s',
   retry_backoff => 'fixed', retry_factor => 1, retry_delay => '1 s', retry_max_delay => '1 s',
-  retry_jitter => '[1,1]');
+  retry_jitter => '[1,1]', keep_done => '0');
 select enqueue_many('old', array['"old 1"', '"old 2"']::jsonb[]);
 select alter_queue('old', max_attempts => 7, visibility_timeout => '1 min',
   retry_backoff => 'linear', retry_factor => 4, retry_delay => '2 s', retry_max_delay => '3 s',

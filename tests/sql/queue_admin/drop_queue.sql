@@ -6,7 +6,7 @@ set local search_path = pgq_sql, tap, public;
 select plan(51);
 
 -- An empty queue.
-select create_queue('q');
+select create_queue('q', keep_done => '0');
 select is(drop_queue('q'), 0::bigint, 'an empty queue is dropped');
 select is_empty($$ select * from queues $$, 'it is not listed any more');
 select is((select count(*) from lane), 0::bigint, 'its lanes are deleted');
@@ -41,15 +41,15 @@ select throws_ok(
   $$ select drop_queue('nowhere', force => true) $$, 'JQ001', null, 'an unknown queue is rejected');
 
 -- A queue in use as a dead-letter queue.
-select create_queue('letters');
-select create_queue('sender', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0');
+select create_queue('sender', keep_done => '0', dead_letter_queue => 'letters');
 select throws_ok(
   format('select drop_queue(''letters'', force => %L)', force), 'JQ004', null,
   format('a queue that takes dead letters is rejected, force %s', force))
 from unnest(array[false, true]) force;
 select alter_queue('sender', reset => '{dead_letter_queue}');
 select is(drop_queue('letters'), 0::bigint, 'an unused dead-letter queue is dropped');
-select create_queue('letters');
+select create_queue('letters', keep_done => '0');
 select alter_queue('sender', dead_letter_queue => 'letters');
 select is(drop_queue('sender'), 0::bigint, 'a queue that has a dead-letter queue is dropped');
 select is(drop_queue('letters'), 0::bigint, 'its dead-letter queue can then be dropped');
@@ -62,7 +62,7 @@ select enqueue('q', '"done"');
 select ack(job_id, token, '"result"') from claim('q', 'w');
 create temp table ended as select * from all_jobs where state in ('dead', 'done', 'cancelled');
 select alter_queue('q', keep_dead => '20 days');
-select create_queue('stays');
+select create_queue('stays', keep_done => '0');
 select enqueue('stays', dedup_key => 'k');
 select enqueue('q', '"runs"', dedup_key => 'k');
 truncate held; insert into held select job_id, token from claim('q', 'w');
@@ -105,8 +105,8 @@ select throws_ok(
   $$ select redrive(queue => 'q') $$, 'JQ001', null, 'orphans cannot be redriven');
 select is(discard_dead(queue => 'q', n => 1), 1::bigint, 'orphans can be discarded by queue name');
 
-select create_queue('letters');
-select create_queue('sender', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0');
+select create_queue('sender', keep_done => '0', dead_letter_queue => 'letters');
 select drop_queue('sender');
 select pg_temp.orphans(1, 'sender');
 select drop_queue('letters');
@@ -118,7 +118,7 @@ select is(
 select discard_dead(queue => 'sender');
 
 -- Reusing the name.
-select is(create_queue('q', max_attempts => 3), true, 'another queue can have the name');
+select is(create_queue('q', keep_done => '0', max_attempts => 3), true, 'another queue can have the name');
 select results_eq(
   $$ select max_attempts, keep_done, paused from queues where queue = 'q' $$,
   $$ values (3, interval '0', false) $$, 'the new queue inherits no settings');

@@ -6,7 +6,7 @@ set local timezone = 'America/New_York';
 \ir ../support/notify.sql
 \ir ../support/helpers.sql
 select plan(66);
-select create_queue('q'), create_queue('other');
+select create_queue('q', keep_done => '0'), create_queue('other', keep_done => '0');
 
 -- Deletes the jobs of a queue and returns their ticks in id order.
 create function pg_temp.ticks(of text default 'q') returns text language sql as $$
@@ -132,7 +132,7 @@ select is(pg_temp.ticks(), '2030-01-07T16:00:00Z', 'the claim still fires the ti
 select resume_queue('q');
 
 -- An error is recorded and does not stop other schedules.
-select create_queue('going');
+select create_queue('going', keep_done => '0');
 select schedule('lost', 'going', every => '1 h');
 select schedule('big', 'q', every => '1 h', payload => to_jsonb(repeat('x', 1000)));
 select drop_queue('going');
@@ -154,7 +154,7 @@ select set_eq(
     from schedules where last_error is not null $$,
   'doctor reports the errors');
 select alter_queue('q', reset => '{max_payload}');
-select create_queue('going');
+select create_queue('going', keep_done => '0');
 select is(pg_temp.fired(), 0::bigint, 'a failed tick is not retried immediately');
 select pg_temp.at('2030-01-07 18:01:02Z');
 select is(pg_temp.fired(), 2::bigint, 'it is retried after a minute');

@@ -5,7 +5,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
 select plan(13);
 
-select create_queue('q'), create_queue('kept', keep_done => '1 day');
+select create_queue('q', keep_done => '0'), create_queue('kept', keep_done => '1 day');
 select enqueue('q', '"a"'), pg_temp.take();
 select is(ack_and_keep(id, token + 1, '1 hour'), 'lost', 'a stale token is rejected') from job;
 select is(keep_done, null, 'and changes nothing') from job;
@@ -24,7 +24,7 @@ select is(keep_done, '1 day', 'other actions ignore the duration') from job;
 select throws_ok($$select settle_and_claim('{}', 'w', 0, '{1}', '{1}', keep_dones => '{0,0}')$$,
   '22023', null, 'the arrays must have one length');
 
-select create_queue('expired'), enqueue('expired', '"e"'), pg_temp.take('expired');
+select create_queue('expired', keep_done => '0'), enqueue('expired', '"e"'), pg_temp.take('expired');
 select pg_temp.at(lease_until::text) from job where payload = '"e"';
 select is(ack_and_keep(id, token, '1 hour'), 'lost', 'an expired lease is rejected')
 from job where payload = '"e"';
@@ -39,7 +39,7 @@ begin
 end
 $$;
 create trigger delay after update of keep_done on job execute function pg_temp.delay();
-select create_queue('late'), enqueue('late');
+select create_queue('late', keep_done => '0'), enqueue('late');
 select is(ack_and_keep(job_id, token, '0'), 'acked', 'a call that changes the retention also acks')
 from claim('late', 'w');
 

@@ -11,7 +11,7 @@ $$;
 create function pg_temp.result(id bigint) returns text language sql as $$
   select concat_ws(' ', state, kept, result, reason, error) from get_result(id)
 $$;
-select create_queue('q'), create_queue('daily', keep_done => '1 day'), create_queue('dlq');
+select create_queue('q', keep_done => '0'), create_queue('daily', keep_done => '1 day'), create_queue('dlq', keep_done => '0');
 
 select job_id as a from enqueue('q', options => :'hour') \gset
 select is(pg_temp.result(:a), 'live t', 'a live job will be kept');
@@ -60,7 +60,7 @@ set constraints all immediate;
 select is(payload::text || ' ' || keep_done, '110 02:00:00', 'deferred replacements')
 from jobs where dedup_key = 'row';
 
-select create_queue('f', dead_letter_queue => 'dlq');
+select create_queue('f', keep_done => '0', dead_letter_queue => 'dlq');
 select job_id as b from enqueue('f', expires_in => '1 s', options => :'hour') \gset
 select set_config('test.ahead', '2 hours', true);
 select from sweep();
@@ -74,7 +74,7 @@ select is(pg_temp.result(:c), 'dead t failed bad', 'a dead letter of a failed jo
 select from pop('dlq');
 select is(pg_temp.result(:c), 'dead t bad', 'a dead letter that was just consumed');
 
-select create_queue('s'), schedule('s', 's', every => '1 hour');
+select create_queue('s', keep_done => '0'), schedule('s', 's', every => '1 hour');
 select ok(schedule('s', 's', every => '1 hour', options => :'hour'), 'options change a schedule');
 select ok(not schedule('s', 's', every => '1 hour', options => :'hour'), 'unless they are the same');
 select set_config('test.ahead', '4 hours', true);

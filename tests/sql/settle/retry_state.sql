@@ -15,7 +15,7 @@ language sql as $$
   select job_id from claim(queue, 'w') where save_retry_state(job_id, token, 1, '7', 'e') = 'saved'
 $$;
 
-select create_queue('q', max_payload => 1000, max_attempts => 2), enqueue('q');
+select create_queue('q', keep_done => '0', max_payload => 1000, max_attempts => 2), enqueue('q');
 select claim('q', 'w');
 
 -- Invalid input.
@@ -98,7 +98,7 @@ select is_empty($$select from jobs, get_retry_state(job_id) where queue = 'q'$$,
   'the replacement has no values');
 select is(retrying, 0::bigint, 'it is not retrying') from count_substates('q');
 
-select create_queue('letters'), create_queue('routed', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'), create_queue('routed', keep_done => '0', dead_letter_queue => 'letters');
 select pg_temp.failed_once('routed') as routed \gset
 select dead_letter(:routed, 1);
 select results_eq($$select pg_temp.stored(job_id) from jobs where queue = 'letters'$$,

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 select plan(46);
-select create_queue('q', max_attempts => 2, retry_delay => '0');
+select create_queue('q', keep_done => '0', max_attempts => 2, retry_delay => '0');
 select enqueue_many('q', array_fill('{}'::jsonb, array[10]));
 
 create temp table j as select row_number() over (order by job_id) n, job_id, token

@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 select plan(12);
 
-select create_queue('q', retry_backoff => 'fixed', retry_delay => '5 s', retry_jitter => '[1,1]');
+select create_queue('q', keep_done => '0', retry_backoff => 'fixed', retry_delay => '5 s', retry_jitter => '[1,1]');
 select enqueue('q'), enqueue('q');
 select claim('q', 'w', 2);
 

@@ -11,8 +11,8 @@ $$;
 create function pg_temp.stored() returns bigint language sql as $$
   select (select count(*) from job_step) + (select count(*) from job_wait)
 $$;
-select create_queue('letters'), create_queue('plain', visibility_timeout => '1 h');
-select create_queue('q', dead_letter_queue => 'letters');
+select create_queue('letters', keep_done => '0'), create_queue('plain', keep_done => '0', visibility_timeout => '1 h');
+select create_queue('q', keep_done => '0', dead_letter_queue => 'letters');
 
 -- A dead letter and its replay.
 select enqueue('q', '"job"');

@@ -11,7 +11,7 @@ $$;
 create function pg_temp.claimed(queue text default 'q') returns text language sql as $$
   select string_agg(job_id || '/' || attempt, ' ' order by job_id) from claim(queue, 'w', 10);
 $$;
-select create_queue('q', visibility_timeout => '1 hour');
+select create_queue('q', keep_done => '0', visibility_timeout => '1 hour');
 select enqueue('q', options => '{"external_id": "order-1"}');
 select claim('q', 'w');
 
@@ -85,7 +85,7 @@ select pg_temp.later('1 day');
 select sweep();
 select is_empty('select * from job_step', 'a sweep deletes the rows');
 
-select create_queue('ordered'), create_queue('shared', group_limit => 2);
+select create_queue('ordered', keep_done => '0'), create_queue('shared', keep_done => '0', group_limit => 2);
 select enqueue(q, group_key => 'g') from unnest('{ordered,shared}'::text[]) q, generate_series(1, 4)
 order by q;
 select wait_for(job_id, token, 'go') from claim('ordered', 'w', 10);
@@ -93,13 +93,13 @@ select is(pg_temp.claimed('ordered'), null, 'a waiting job keeps the only slot o
 select wait_for(job_id, token, 'go') from claim('shared', 'w', 10);
 select is(pg_temp.claimed('shared'), '8/1 9/1', 'and frees one of several');
 
-select create_queue('brief', expires_in => '1 min');
+select create_queue('brief', keep_done => '0', expires_in => '1 min');
 select enqueue('brief');
 select wait_for(job_id, token, 'go') from claim('brief', 'w');
 select pg_temp.later('2 min');
 select is(signal(10, 'go'), 'stored', 'a signal is not delivered to an expired job');
 
-select create_queue('replaced', visibility_timeout => '1 min');
+select create_queue('replaced', keep_done => '0', visibility_timeout => '1 min');
 select enqueue('replaced', dedup_key => 'k');
 select wait_for(job_id, token, 'go', '1 day') from claim('replaced', 'w');
 select enqueue('replaced', dedup_key => 'k', dedup_mode => 'replace');

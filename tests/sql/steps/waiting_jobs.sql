@@ -14,7 +14,7 @@ $$;
 create function pg_temp.token(job_id bigint) returns bigint language sql as $$
   select token from job where id = job_id;
 $$;
-select create_queue(name, visibility_timeout => '1 day') from unnest('{p,c}'::text[]) name;
+select create_queue(name, keep_done => '0', visibility_timeout => '1 day') from unnest('{p,c}'::text[]) name;
 
 select enqueue('p');
 select claim('p', 'w');
@@ -90,7 +90,7 @@ select throws_like(
     from unnest(lines) l)) from backup$$,
   '%"signals" must list%', 'and checks their signals');
 
-select create_queue('letters');
+select create_queue('letters', keep_done => '0');
 select alter_queue('q', dead_letter_queue => 'letters');
 select dead_letter_job(:id);
 select id from job \gset
@@ -127,7 +127,7 @@ select is(pg_temp.claimed('p'), null, 'after its ack it waits for the child');
 select ack(job_id, token) from claim('c', 'w');
 select is(pg_temp.claimed('p'), :id || '/1', 'and runs again');
 
-select create_queue(name, visibility_timeout => '1 day') from unnest('{p2,c2}'::text[]) name;
+select create_queue(name, keep_done => '0', visibility_timeout => '1 day') from unnest('{p2,c2}'::text[]) name;
 create function pg_temp.children_after(settle text) returns bigint language plpgsql as $$
 declare
   parent constant bigint := (select job_id from enqueue('p2'));

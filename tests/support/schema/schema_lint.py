@@ -35,7 +35,8 @@ DYNAMIC_SQL = frozenset(
         "_index_history",
         "_index_unused_history",
         "_irregular_history",
-        "_delete_history",
+        "_delete_expired_history",
+        "_delete_history",  # retired
         "_drop_legacy_tables",
         "_apply_storage",
         "_finish_release",

@@ -89,7 +89,8 @@ class Controlling(BaseClient):
                 default is `(0.8, 1.2)`.
             expires_in: How long after it is first due an unfinished job expires and becomes dead,
                 even if it is running or has attempts left. The default is never.
-            keep_done: How long done and cancelled jobs are kept. The default keeps none.
+            keep_done: How long done and cancelled jobs are kept. Zero keeps none, and the
+                default is 2 days.
                 `timedelta.max` means forever, and requires PostgreSQL 17 or later.
             max_run_time: The longest duration of an attempt, regardless of heartbeats. The default
                 is no limit.
@@ -197,6 +198,13 @@ class Controlling(BaseClient):
     async def purge_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> int:
         """Delete a queue's live jobs, except running ones, and return the number deleted."""
         count: int = await self._value(conn, "purge_queue", queue=queue)
+        return count
+
+    async def purge_history(
+        self, queue: str, n: int | None = None, *, conn: AsyncJoinable | None = None
+    ) -> int:
+        """Delete all or `n` of a queue's done and cancelled jobs, and return the number deleted."""
+        count: int = await self._value(conn, "purge_history", queue=queue, n=n)
         return count
 
     async def drop_queue(

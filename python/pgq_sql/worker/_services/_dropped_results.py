@@ -40,7 +40,7 @@ class DroppedResults:
             "result dropped: the handler returned it after its own ack. To store it, use Django's"
             " atomic_ack as a decorator, or also pass it to"
             " job.ack(conn=..., result=...)%s",
-            "" if is_kept else ". Ignore this if the job has no keep_done",
+            "" if is_kept else ". Ignore this if the job's keep_done is 0",
             logger=self._access.log,
         )
 

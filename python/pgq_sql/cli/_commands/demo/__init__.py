@@ -262,4 +262,4 @@ def _clean_up(console: Console, server: DemoServer, *, installed: bool, web: boo
     elif web:
         console.print("Dropped the demo's queues. Their finished jobs are kept for one hour.")
     else:
-        console.print(f'The empty queue "{QUEUE}" remains. Its dead job is kept for one day.')
+        console.print(f'The empty queue "{QUEUE}" remains. Its finished jobs are kept for one day.')

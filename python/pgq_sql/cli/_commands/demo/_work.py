@@ -29,7 +29,7 @@ PING_PAUSE = 0.1
 """Seconds between pings, so that each finds the worker idle."""
 STALL_TIMEOUT = 60.0
 """Seconds without progress after which the demo fails."""
-KEEP_DEAD = timedelta(days=1)
+KEEP = timedelta(days=1)
 
 
 class Stalled(PgqError):
@@ -113,7 +113,7 @@ class Demo:
     def prepare(self) -> None:
         """Create the queues, or raise PgqError if one already has jobs."""
         for name in self.workers:
-            created = self.client.create_queue(name, keep_dead=KEEP_DEAD)
+            created = self.client.create_queue(name, keep_done=KEEP, keep_dead=KEEP)
             if not created and self.client.next_run_at(name) is not None:
                 raise PgqError(f'queue "{name}" already has jobs: run the demo in another database')
 

@@ -1,16 +1,16 @@
--- _delete_history: deletes up to 100,000 rows that expired before today from a history partition,
+-- _delete_expired_history: deletes up to n rows that expired before today from a history partition,
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
 -- Raises: nothing.
--- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
---         that was used again before a sweep truncated it.
+-- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
+--         partition of the ring that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
---         _purge_dead_jobs, the stored size counts. 100,000 rows spend all the bytes, which tells
---         sweep that work is left.
+--         _purge_dead_jobs, the stored size counts. n rows spend all the bytes, which tells the
+--         caller that work is left.
 --         The rows are not locked when they are selected, so the deletion tests them again. IS TRUE
 --         keeps it from using the index.
-create or replace function _delete_history(part regclass, today date)
+create or replace function _delete_expired_history(part regclass, today date, n integer)
 returns bigint
 language plpgsql
 volatile
@@ -34,14 +34,14 @@ begin
     from %s
     where (keep_until at time zone 'UTC')::date < $1
     order by (keep_until at time zone 'UTC')::date
-    limit 100000$sql$, part) using today
+    limit $2$sql$, part) using today, n
   loop
     exit when bytes >= allowed;
     taken := taken || address;
     bytes := bytes + size;
   end loop;
   perform _spend_budget('history', cardinality(taken),
-    case when cardinality(taken) < 100000 then bytes else allowed end);
+    case when cardinality(taken) < n then bytes else allowed end);
   execute format($sql$
     with deleted as (
       delete from %s
