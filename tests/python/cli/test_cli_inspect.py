@@ -106,6 +106,7 @@ def test_stats(database, client):
     missing = pgq(database, "stats", "mails", "nope", fails=True)
     assert (missing.code, missing.out) == (1, "")
     assert missing.err == 'pgq: no such queue: queue "nope". Create it with: pgq create nope\n'
+    client.alter_queue("idle", keep_done=timedelta(0))
     header, _, _ = table(database, "stats")
     assert table(database, "stats", "idle")[1][header.index("done /min") - 1] == "-"
 

@@ -248,7 +248,7 @@ def test_cancel(database, client):
     gone = pgq(database, "cancel", "2", "3", fails=True)
     assert (gone.code, gone.err) == (1, "")
     assert gone.out.split() == ["id", "outcome", "2", "gone", "3", "cancelled"]
-    assert client.list_jobs() == []
+    assert [job.state for job in client.list_jobs()] == ["cancelled"] * 3
 
 
 def test_reschedule(database, client):

@@ -152,7 +152,7 @@ def test_until_idle(database, client, folder):
     report = Report(claimed=3 + released, acked=2, dead=1, released=released)
     assert result.out == ", ".join(f"{name} {n}" for name, n in asdict(report).items()) + "\n"
     assert re.search(r"ERROR pgq_sql.worker: job \d+ .*dead-lettered: ValueError", result.err)
-    (dead,) = client.list_jobs()
+    (dead,) = client.list_jobs(state="dead")
     assert (dead.last_error or "").startswith("ValueError: no such host")
 
 
@@ -181,7 +181,7 @@ def test_signal_lets_running_handlers_finish(number, database, client, folder):
         (folder / "go").touch()
         out = wait_for_exit(process, folder)
     assert out.startswith("claimed 1, acked 1,")
-    assert [job.state for job in client.list_jobs()] == ["ready"]
+    assert [job.state for job in client.list_jobs()] == ["done", "ready"]
 
 
 @pytest.mark.parametrize(
@@ -300,7 +300,7 @@ def test_concurrency(database, client, folder):
     with started(database, folder, "jobs:HANDLERS", "-c", "3", "--prefetch", "0") as process:
         wait_for_handlers(folder, 3)
         (folder / "go").touch()
-        wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
+        wait_until(lambda: {job.state for job in client.list_jobs()} == {"done"}, WAIT_TIMEOUT)
         process.terminate()
         wait_for_exit(process, folder)
 
@@ -360,7 +360,7 @@ def test_waits_for_a_missing_queue(name, database, client, folder):
         wait_for_log(folder, "no such queue")
         client.create_queue("mails")
         client.enqueue("mails")
-        wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
+        wait_until(lambda: {job.state for job in client.list_jobs()} == {"done"}, WAIT_TIMEOUT)
         process.terminate()
         out = wait_for_exit(process, folder)
     assert out.startswith("claimed 1,")

@@ -144,7 +144,9 @@ def call_every_method(call, role, forever):
     record("unschedule", "jitter")
     record("pause_schedule", "s")
     record("resume_schedule", "s")
-    record("cancel", record("run_schedule", "s").job_id)  # its headers have the current time
+    tick = record("run_schedule", "s").job_id
+    record("cancel", tick)
+    record("discard_done", tick)  # its headers have the current time
     record("unschedule", "s")
     record("declare_schedules", "a", [{"name": "d", "queue": "q", "cron": "0 0 29 2 *"}])
     record("declare_schedules", "a", [], queues=["q"], prune=True)

@@ -195,7 +195,7 @@ class TestControl:
         ).fetchone()
         assert row == (
             *(2, SECOND, "fixed", 3, 2 * SECOND, 3 * SECOND, "[1,1]", HOUR, 5 * SECOND),
-            *("letters", False, 6, timedelta(0)),
+            *("letters", False, 6, timedelta(days=2)),
         )
         assert client.get_job(before).max_attempts == 25
         with pytest.raises(pgq_sql.InvalidState):

@@ -1,5 +1,6 @@
 """The filter keys `arguments` and `any_argument`, in the client and in `pgq`."""
 
+from datetime import timedelta
 import pytest
 
 from pgq_sql import Client
@@ -69,6 +70,7 @@ def test_a_replay_by_payload_keeps_to_the_origin(client, database):
 
 
 def test_a_command_applies_every_argument(client, database):
+    client.alter_queue("q", keep_done=timedelta(0))
     client.enqueue_many("q", [{"a": 1, "b": "x=y"}, {"a": 1}, {"b": "x=y"}])
     assert [job["job_id"] for job in pgq_json(database, "jobs", "--any-argument", "1")] == [1, 2]
     for wrong in (

@@ -1,5 +1,6 @@
 """Enqueues and workers with threads go on if a library removes one of its private names."""
 
+from datetime import timedelta
 import os
 import subprocess
 import sys
@@ -80,6 +81,7 @@ with ConnectionPool(os.environ["PGQ_DSN"]) as pool, Client(pool) as client:
 
 
 def test_the_standard_library_and_typer(database, client):
+    client.alter_queue("q", keep_done=timedelta(0))
     program = """
 import concurrent.futures.thread, threading, types
 del threading._register_atexit

@@ -75,6 +75,7 @@ def test_a_cancellation_names_the_dependency_that_failed(client):
 
 
 def test_a_result_that_is_not_kept(client):
+    client.alter_queue("q", keep_done=timedelta(0))
     job = client.enqueue("q")
     with pytest.raises(ResultNotKept, match="will not be kept"):
         client.wait(job.job_id)

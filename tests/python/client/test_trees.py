@@ -236,7 +236,8 @@ class TestTransactions:
             assert await client.claim("q", "me") == []
 
         run(database, scenario)
-        assert states(conn) == [("z", "suspended", None)]
+        assert states(conn)[-1] == ("z", "suspended", None)
+        assert live_jobs(conn) == 1
 
 
 class TestWorker:

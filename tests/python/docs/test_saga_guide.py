@@ -70,7 +70,7 @@ def test_an_order_is_never_both_refunded_and_shipped(
     last = "refund" if outage == 20 else "ship"
     assert list(dict.fromkeys(effects)) == ["charge", last]
     assert len(effects) == 2 + (crashes == ["after effect"])
-    assert job.status() == ("dead" if last == "refund" else None)
+    assert job.status() == ("dead" if last == "refund" else "done")
 
 
 @pytest.mark.parametrize("in_stock", [False, True])

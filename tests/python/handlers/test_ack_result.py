@@ -113,7 +113,7 @@ def test_each_driver(client, database, driver, keeps):
         (None, 1, ["worker", "observer"], None),
         (7, 0, ["worker", "observer"], None),
         (7, 1, ["worker", "observer"], "result=...)"),
-        (7, 1, ["worker"], "Ignore this if the job has no keep_done"),
+        (7, 1, ["worker"], "Ignore this if the job's keep_done is 0"),
     ],
 )
 def test_only_a_value_that_may_have_been_kept_is_reported(

@@ -30,7 +30,7 @@ def end_parent(client):
 
 def orphan(client):
     """Return a dead job whose parent has finished."""
-    client.create_queue("parents")
+    client.create_queue("parents", keep_done=timedelta(0))
     child = dead_job(client, parent_id=client.enqueue("parents", on_dead="run").job_id)
     end_parent(client)
     return child
@@ -38,7 +38,7 @@ def orphan(client):
 
 def superseded(client):
     """Return a dead job whose cancelled parent has lost its external id to a finished job."""
-    client.create_queue("parents")
+    client.create_queue("parents", keep_done=timedelta(0))
     parent = client.enqueue("parents", on_dead="cancel", external_id="e").job_id
     child = dead_job(client, parent_id=parent)
     assert client.enqueue("parents", external_id="e").outcome == "inserted"
@@ -62,7 +62,6 @@ def redrive(client, n, **options):
 @pytest.mark.parametrize("n", [1, 2, 3, 2**31 - 1])
 @pytest.mark.parametrize("skipped", [orphan, superseded])
 def test_each_batch_has_the_oldest_n_jobs_that_can_return(client, warnings, skipped, n):
-    client.alter_queue("q", keep_done=timedelta(0))
     staying, returning = [], []
     for kind in "sssrsrrssssssrs":
         if kind == "s":

@@ -49,7 +49,7 @@ class TestDrain:
         assert record.payloads == ["high", "middle", "low"]
         assert drained.acked == 3
         assert [run.job for run in drained.runs] == record.jobs
-        assert client.list_jobs() == []
+        assert [job.state for job in client.list_jobs()] == ["done"] * 3
 
     def test_runs_in_calling_thread(self, client):
         client.enqueue("q")

@@ -41,7 +41,7 @@ def test_status_follows_the_job(client, call):
         seen.append(call(look.job(current_job().job_id), "status"))
 
     jobs = [
-        look.enqueue(),
+        look.using(keep_done=timedelta(0)).enqueue(),
         task.using(keep_done=HOUR).enqueue(),
         task.enqueue(fail=True),
         task.using(queue="moving").enqueue(fail=True),
@@ -85,7 +85,7 @@ def test_cancel_joins_a_given_connection(client, database):
     with psycopg.connect(database) as conn:
         assert job.cancel(conn=conn) == "cancelled"
         assert job.status() == "ready"
-    assert job.status() is None
+    assert job.status() == "cancelled"
 
 
 def test_errors_name_the_capability(client, as_role, call):

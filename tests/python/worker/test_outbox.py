@@ -52,7 +52,8 @@ def test_options_and_group_order(client):
         client.enqueue_outbox("out", "q", n, **options)
     forward(client, batch_size=2)
     assert payloads(client) == list(range(10))
-    assert {name: getattr(client.list_jobs()[0], name) for name in options} == options
+    first = client.list_jobs(queue="q")[0]
+    assert {name: getattr(first, name) for name in options} == options
 
 
 def test_crash_before_the_ack_adds_no_job(client):
