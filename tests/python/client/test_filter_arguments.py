@@ -1,6 +1,7 @@
 """The filter keys `arguments` and `any_argument`, in the client and in `pgq`."""
 
 from datetime import timedelta
+
 import pytest
 
 from pgq_sql import Client

@@ -1,9 +1,9 @@
 """Enqueues and workers with threads go on if a library removes one of its private names."""
 
-from datetime import timedelta
 import os
 import subprocess
 import sys
+from datetime import timedelta
 from pathlib import Path
 
 from pydantic import BaseModel

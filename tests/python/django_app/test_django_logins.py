@@ -84,7 +84,7 @@ def start_and_rotate(project, client, conn, role, server):
 
 def run_job(client):
     job_id = client.enqueue("q", {}, headers={"task": "task"}, max_attempts=100).job_id
-    wait_until(lambda: client.get_job(job_id) is None, TIMEOUT)
+    wait_until(lambda: client.get_job(job_id).state == "done", TIMEOUT)
 
 
 def page(url):
