@@ -92,7 +92,7 @@ def result_of(job_id: int, found: JobResult | None) -> Any:
     if found.state == "live":
         raise ResultNotKept(
             f"the result of job {job_id} will not be kept",
-            hint="Its keep_done is 0. Set keep_done on the job, or on its queue before the enqueue.",
+            hint="Raise keep_done above 0 on the job, or on its queue before the enqueue.",
         )
     if found.state == "done":
         return found.result

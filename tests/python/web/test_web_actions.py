@@ -29,7 +29,7 @@ def web(database):
 
 
 def remaining(client):
-    return [job.job_id for job in client.find_jobs({})]
+    return [job.job_id for job in client.find_jobs({}) if job.state != "cancelled"]
 
 
 def offers(web, job_id):
@@ -63,7 +63,12 @@ def test_a_selection_changes_only_confirmed_jobs_and_names_the_others(web, clien
     client.cancel(3)
     result = submit(web, question, "Suspend 3 jobs")
     assert result.url.params["queue"] == "q"
-    for text in ("2 jobs suspended.", "running (#1)", "confirmation (#2)", "already ended (#3)"):
+    for text in (
+        "2 jobs suspended.",
+        "running (#1)",
+        "confirmation (#2)",
+        "already cancelled (#3)",
+    ):
         assert text in result.text
     assert [job.job_id for job in client.find_jobs({"state": "suspended"})] == [4, 5]
     assert "No jobs to cancel" in web.get("/jobs/selected/cancel").text

@@ -16,8 +16,8 @@ FAILURE = {"queue": "q", "arguments": None, "reason": "manual", "error": None}
 
 @pytest.fixture(autouse=True)
 def queues(client):
-    client.create_queue("refunds")
-    client.create_queue("letters")
+    client.create_queue("refunds", keep_done=timedelta(0))
+    client.create_queue("letters", keep_done=timedelta(0))
 
 
 def note(dsn, job_id, name, hidden=False):

@@ -27,7 +27,7 @@ def fail(client, n=1):
 
 
 def remaining(client):
-    return [job.job_id for job in client.find_jobs({})]
+    return [job.job_id for job in client.find_jobs({}) if job.state != "cancelled"]
 
 
 def test_empty_states_and_invalid_parameters(web):
@@ -191,6 +191,7 @@ def test_a_schedule_error_that_quotes_the_payload(web, shown, client, conn):
 
 
 def test_task_names(web, client):
+    client.alter_queue("q", keep_done=timedelta(0))
     for task in ("<i>&", 7, "x" * 300):
         client.enqueue("q", headers={"task": task})
     for path in ("/jobs", "/jobs/1"):

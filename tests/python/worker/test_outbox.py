@@ -61,7 +61,7 @@ def test_crash_before_the_ack_adds_no_job(client):
     client.deliver_outbox("q", payloads(client, "out"))
     assert len(client.pop("q")) == 1
     assert forward(client) == (1, 0, 0)
-    assert payloads(client) == []
+    assert [job.state for job in client.list_jobs(queue="q")] == ["done"]
 
 
 def test_bad_jobs_do_not_affect_others(client):
