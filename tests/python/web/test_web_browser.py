@@ -156,7 +156,7 @@ def test_a_refresh_keeps_the_selection(page, url, client):
     page.click("text=Cancel selected")
     page.click("button:text('Cancel 2 jobs')")
     expect(page.locator("#outcomes")).to_have_text("2 jobs cancelled.")
-    assert [job.job_id for job in client.find_jobs({})] == [4]
+    assert [job.job_id for job in client.find_jobs({"state": "ready"})] == [4]
 
 
 def test_pause_limit_and_resume_a_group(page, url, client):
