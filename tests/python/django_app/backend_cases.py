@@ -297,7 +297,7 @@ def test_results_are_kept_for_the_configured_time():
 
     assert kept() == timedelta(days=7)
     assert kept(KEEP_RESULTS=timedelta(hours=1)) == timedelta(hours=1)
-    assert kept(KEEP_RESULTS=None) is None
+    assert kept(KEEP_RESULTS=None) == timedelta(days=2)
 
 
 @pytest.mark.parametrize("options", [{"RETRIES": 3}, {"RETRY": 3}, {"KEEP_RESULTS": 60}])
