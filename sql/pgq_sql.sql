@@ -262,8 +262,9 @@ set local pgq_install.added_functions = '{
 "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
 "_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
 "_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
-"_cancelled_dependents(bigint[],integer)", "_candidate_groups(bigint,timestamp with time zone)",
-"_capabilities()", "_capability_privileges()", "_carry_crash_count(bigint,bigint)",
+"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])",
+"_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
+"_carry_crash_count(bigint,bigint)", "_cause_has_returned(bigint)", "_cause_kept_until(bigint)",
 "_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
@@ -310,7 +311,7 @@ set local pgq_install.added_functions = '{
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
 "_commit_check_interval()", "_complete_request(queue,job_request)",
 "_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
-"_copy_errors(bigint,bigint)", "_cost_of_ending()",
+"_copy_errors(bigint,bigint)", "_cost_of_ending()", "_cost_of_review()",
 "_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)",
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
@@ -324,16 +325,18 @@ set local pgq_install.added_functions = '{
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
-"_defers_maintenance()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
+"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])",
+"_deferred_link_flags()", "_defers_maintenance()", "_delete_dead_jobs(bigint[])",
+"_delete_done_job(bigint)", "_delete_expired_history(regclass,date,integer)",
 "_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
-"_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
-"_drop_queue(queue,boolean)", "_due_before_wait(bigint,timestamp with time zone)",
-"_duration_option(jsonb,text,boolean)", "_earlier_version(text,text[],text[])", "_early_objects()",
-"_empty_legacy_tables()", "_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)",
-"_ended_by_lease(text)", "_ended_transactions()",
+"_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
+"_drop_legacy_tables()", "_drop_queue(queue,boolean)",
+"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
+"_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
+"_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)",
+"_ended_transactions()",
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -391,7 +394,7 @@ set local pgq_install.added_functions = '{
 "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
-"_has_started(bigint)",
+"_has_started(bigint)", "_has_succeeded(bigint)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
@@ -439,6 +442,7 @@ set local pgq_install.added_functions = '{
 "_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
 "_json_digest(jsonb)", "_json_field(text,jsonb)",
 "_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
+"_keep_unwanted()", "_keep_without_cause(bigint)",
 "_keeps_position(job,job_request,timestamp with time zone)",
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
@@ -446,7 +450,7 @@ set local pgq_install.added_functions = '{
 "_lane_lock_key(bigint)", "_lane_sample_size()",
 "_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
-"_last_replacement(bigint,text)", "_latest_failures(bigint,integer)",
+"_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
@@ -472,14 +476,15 @@ set local pgq_install.added_functions = '{
 "_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_pausing(bigint)",
 "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
-"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
-"_max_maintenance_pause()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
-"_max_tested_buckets()", "_may_be_suspect(text)",
-"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
-"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
-"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
+"_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
+"_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
+"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
+"_mean_failed_seconds(task_minute)", "_member_jobs(bigint[])", "_misfire_window(text,interval)",
+"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
+"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
+"_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
@@ -566,11 +571,14 @@ set local pgq_install.added_functions = '{
 "_reserve_outbox_keys(queue,jsonb[])", "_reserve_writes(integer)",
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
-"_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
+"_restore_cancelled_job(done_job)", "_restore_dependents(bigint[])", "_restore_links(bigint[])",
+"_restore_obstacle(done_job,bigint[])", "_restore_queue_lanes(bigint)",
 "_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
 "_retry_for_option(jsonb)", "_retry_formula(double precision,double precision)",
 "_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
-"_retry_unparks(bigint,integer)", "_revoke_reads(regrole,text,text[])", "_role_capabilities()",
+"_retry_unparks(bigint,integer)", "_review_cancelled_job(bigint)",
+"_review_cancelled_jobs(bigint[],integer)", "_review_dependents(bigint[])",
+"_review_within_budget(bigint[])", "_revoke_reads(regrole,text,text[])", "_role_capabilities()",
 "_rollout_period()",
 "_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
 "_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)",
@@ -642,17 +650,19 @@ set local pgq_install.added_functions = '{
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
 "_tracked_task(jsonb)", "_transfer_key(bigint,text,bigint)", "_tree_node()",
-"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)", "_try_advice_lock(bigint)",
-"_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)", "_try_lock_jobs(bigint[])",
-"_try_lock_queue_table()", "_try_lock_ready(tid[],integer,timestamp with time zone)",
-"_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
-"_turn_parked_dependency()", "_turn_parked_group()", "_turn_queued()", "_turn_unparked()",
-"_unambiguous_pattern(text,integer)", "_unblock_dead_jobs(bigint,integer)",
-"_undo_crash(crash_count)", "_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
+"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)",
+"_trim_unswept_history(timestamp with time zone)", "_try_advice_lock(bigint)",
+"_try_history_lock()", "_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)",
+"_try_lock_jobs(bigint[])", "_try_lock_queue_table()",
+"_try_lock_ready(tid[],integer,timestamp with time zone)", "_try_share_limits(bigint)",
+"_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()", "_turn_parked_dependency()",
+"_turn_parked_group()", "_turn_queued()", "_turn_unparked()", "_unambiguous_pattern(text,integer)",
+"_unblock_dead_jobs(bigint,integer)", "_undo_crash(crash_count)",
+"_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
-"_unwrap_dead_letter(bigint,bigint[])",
+"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
@@ -704,11 +714,12 @@ set local pgq_install.added_functions = '{
 "pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
 "pop(text,integer)", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
-"purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
-"queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
-"redrive_queue(text,integer,boolean)", "release(bigint,bigint,interval)",
-"release_dedup_key(text,text)", "release_many(bigint[],bigint[],interval[])",
-"reopen_step(bigint,text)", "repair()", "report_outage(bigint[],bigint[])",
+"purge_history(text,integer)", "purge_queue(text)", "queue_metrics()",
+"queue_series(text,interval,interval)", "queue_stats(text,integer)", "raise_epoch(bigint)",
+"redrive(bigint[],text,integer,boolean)", "redrive_queue(text,integer,boolean)",
+"release(bigint,bigint,interval)", "release_dedup_key(text,text)",
+"release_many(bigint[],bigint[],interval[])", "reopen_step(bigint,text)", "repair()",
+"report_outage(bigint[],bigint[])",
 "report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
 "reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
 "rerun_for_children(bigint,bigint,bigint,bigint[])",
@@ -1137,6 +1148,10 @@ comment on column passed_producer.passed_at is
 -- The predicate of job_claim is true for every row, but only statements that repeat it can use the
 -- index. Otherwise `id = any (ids)`, planned on a nearly empty table, could scan the whole index.
 --
+-- A job without its own on_dead gets the value `declared` with its first declared child. That value
+-- acts as cancel, and is removed when the job becomes runnable. A child that the handler adds later
+-- therefore has the default, run.
+--
 -- There is no foreign key to queue, because each enqueue would lock the queue's row. There are no
 -- check constraints, because each writing statement would parse them again.
 create table job (
@@ -1312,6 +1327,8 @@ comment on column throttle.counted is 'Number of starts in each bucket.';
 -- A transaction that ends a job skips locked rows when it unparks others. The lock holder, such as
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
 -- therefore retries once a second. Rows are never updated, and the table is usually empty.
+--
+-- A row with only a job_id also makes maintenance review that job; see _defer_reviews.
 create table passed_over (
   queue_id bigint not null,
   group_key text collate "C",
@@ -2113,7 +2130,7 @@ comment on column follow_up.follow_up_id is
   'Id of the follow-up job, or null if its queue did not exist.';
 comment on column follow_up.queue is 'The queue that on_failure named.';
 
--- dead_purge: when dead jobs with their own keep_dead are deleted.
+-- dead_purge: when expired jobs, and dead jobs with their own keep_dead, are deleted.
 --
 -- A job that blocks its group or is kept forever has no row. The time is not a column of
 -- job_retention, because an update at the job's death could wait for a sweep. It is not exported.
@@ -3895,6 +3912,7 @@ as $$
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
       ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),
@@ -5363,6 +5381,9 @@ begin
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
+    '_cancelled_for(bigint[])',
+    '_cause_has_returned(bigint)',
+    '_cause_kept_until(bigint)',
     '_check_period(text,interval)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
@@ -5372,9 +5393,13 @@ begin
     '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
+    '_cost_of_review()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
     '_death_findings()',
+    '_defer_reviews(bigint[])',
+    '_delete_expired_history(regclass,date,integer)',
+    '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
     '_early_objects()',
     '_ended_by_lease(text)',
@@ -5390,6 +5415,7 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_succeeded(bigint)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
@@ -5406,16 +5432,21 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_keep_unwanted()',
+    '_keep_without_cause(bigint)',
     '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
+    '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
     '_maintenance_is_pausing(bigint)',
+    '_mark_evaluated(bigint,bigint)',
     '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
+    '_member_jobs(bigint[])',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
@@ -5442,6 +5473,13 @@ begin
     '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_restore_cancelled_job(done_job)',
+    '_restore_dependents(bigint[])',
+    '_restore_obstacle(done_job,bigint[])',
+    '_review_cancelled_job(bigint)',
+    '_review_cancelled_jobs(bigint[],integer)',
+    '_review_dependents(bigint[])',
+    '_review_within_budget(bigint[])',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
@@ -5462,8 +5500,11 @@ begin
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
+    '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
+    '_try_history_lock()',
     '_undo_crash(crash_count)',
+    '_until_cause_ends()',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -5473,6 +5514,7 @@ begin
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
@@ -6946,7 +6988,8 @@ begin
   for i in 1..100 loop
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
-        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+        (k.is_live or k.outcome <> 'acked')
+          and coalesce(j.on_dead in ('cancel', 'declared'), not k.child)
           and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member
@@ -8486,6 +8529,18 @@ immutable
 return 4;
 
 comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
+
+-- _cost_of_review: the rows that maintenance charges for each call of _review_cancelled_job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cost_of_review()
+returns integer
+language sql
+immutable
+return 10;
+
+comment on function _cost_of_review is 'Private: the rows that maintenance charges for each call of _review_cancelled_job.';
 
 -- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
 --
@@ -11352,19 +11407,19 @@ $$;
 
 comment on function _delete_done_job is 'Private: deletes a job''s history row, even an expired one. Returns whether it existed.';
 
--- _delete_history: deletes up to 100,000 rows that expired before today from a history partition,
+-- _delete_expired_history: deletes up to n rows that expired before today from a history partition,
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
 -- Raises: nothing.
--- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
---         that was used again before a sweep truncated it.
+-- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
+--         partition of the ring that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
---         _purge_dead_jobs, the stored size counts. 100,000 rows spend all the bytes, which tells
---         sweep that work is left.
+--         _purge_dead_jobs, the stored size counts. n rows spend all the bytes, which tells the
+--         caller that work is left.
 --         The rows are not locked when they are selected, so the deletion tests them again. IS TRUE
 --         keeps it from using the index.
-create or replace function _delete_history(part regclass, today date)
+create or replace function _delete_expired_history(part regclass, today date, n integer)
 returns bigint
 language plpgsql
 volatile
@@ -11388,14 +11443,14 @@ begin
     from %s
     where (keep_until at time zone 'UTC')::date < $1
     order by (keep_until at time zone 'UTC')::date
-    limit 100000$sql$, part) using today
+    limit $2$sql$, part) using today, n
   loop
     exit when bytes >= allowed;
     taken := taken || address;
     bytes := bytes + size;
   end loop;
   perform _spend_budget('history', cardinality(taken),
-    case when cardinality(taken) < 100000 then bytes else allowed end);
+    case when cardinality(taken) < n then bytes else allowed end);
   execute format($sql$
     with deleted as (
       delete from %s
@@ -11408,7 +11463,7 @@ begin
 end
 $$;
 
-comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
+comment on function _delete_expired_history is 'Private: deletes up to n rows that expired before today from a history partition, and returns the number of days that they belonged to.';
 
 -- _delete_steps: deletes the steps, waits and signals of jobs that are no longer stored. It returns
 -- true if it has stopped after n rows; null means no limit.
@@ -11495,6 +11550,33 @@ $$;
 
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
+-- _has_succeeded: returns whether history shows that a job was acked.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A dead letter does not count, because it stands for a job that has failed.
+create or replace function _has_succeeded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return exists (
+    select from done_job d
+    where d.id = job_id and d.keep_until > clock and d.outcome = 'acked'
+      and _is_dead_letter(d.payload) is not true);
+end
+$$;
+
+comment on function _has_succeeded is 'Private: returns whether history shows that a job was acked.';
+
 -- _history_indexes: returns the index of irregular jobs that each leaf partition of done_job should
 -- have. `is_valid` is null if the index does not exist.
 --
@@ -11562,6 +11644,21 @@ as $$
 $$;
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
+
+-- _last_sweep_at: returns when the last sweep was started or reserved, or null if none was.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _last_sweep_at()
+returns timestamptz
+language sql
+volatile
+set search_path from current
+as $$
+  select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s
+$$;
+
+comment on function _last_sweep_at is 'Private: returns when the last sweep was started or reserved, or null if none was.';
 
 -- _letter_of: returns the live dead letter of a job, or null.
 --
@@ -11989,7 +12086,7 @@ declare
   removed bigint := 0::bigint;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
-  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+  if not _try_history_lock() then
     return removed;
   end if;
   for part in
@@ -12001,7 +12098,7 @@ begin
       if upper(days) <= today then
         expired := expired || part;
       elsif lower(days) < today then
-        removed := removed + _delete_history(part, today);
+        removed := removed + _delete_expired_history(part, today, 100000);
       end if;
     exception when lock_not_available then
       null;
@@ -12149,6 +12246,64 @@ $$;
 
 comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, deletes those whose job is no longer stored, and returns whether more may be due.';
 
+-- _trim_unswept_history: if no sweep has started for a day, deletes one batch of the history that
+-- expired before today (UTC). Returns whether more may be due.
+--
+-- Locks:  as _try_history_lock and _delete_expired_history.
+-- Raises: nothing.
+-- Notes:  For claims. A claim may be part of a long transaction, so it must not truncate.
+create or replace function _trim_unswept_history(clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  today constant date := (clock at time zone 'UTC')::date;
+  -- In a new installation, the day begins with the first queue.
+  swept_at constant timestamptz := coalesce(
+    _last_sweep_at(), (select q.created_at from queue q order by q.version limit 1));
+  part regclass;
+begin
+  -- A sweep in the distant future means that the clock was set back.
+  if swept_at between clock - interval '24 hours' and clock + interval '24 hours' then
+    return false;
+  end if;
+  while (_budget_left('history')).n > 0 loop
+    select d.tableoid::regclass into part
+    from done_job_expiring d
+    where (d.keep_until at time zone 'UTC')::date < today
+    limit 1;
+    if not found or not _try_history_lock() then
+      return false;
+    end if;
+    perform _delete_expired_history(part, today, (_budget_left('history')).n);
+  end loop;
+  return true;
+end
+$$;
+
+comment on function _trim_unswept_history is 'Private: if no sweep has started for a day, deletes one batch of the history that expired before today (UTC). Returns whether more may be due.';
+
+-- _try_history_lock: returns whether this transaction is the one that may remove expired history.
+--
+-- Locks:  tries an advisory lock, which lasts until the transaction ends.
+-- Raises: nothing.
+create or replace function _try_history_lock()
+returns boolean
+language sql
+volatile
+set search_path from current
+as $$
+  select pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31)
+$$;
+
+comment on function _try_history_lock is 'Private: returns whether this transaction is the one that may remove expired history.';
+
 -- _with_postponed_side_rows: returns those of the jobs that have a side row whose next check
 -- _next_side_row_check may have chosen.
 --
@@ -12244,6 +12399,72 @@ $$;
 
 comment on function _dead_scan_start is 'Private: returns the dead_at after which sweeps look for jobs past the queue''s keep_dead.';
 
+-- _died_of_expiry: returns whether a dead job has expired, or has died with an ancestor that has.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _died_of_expiry(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive lineage (parent_id, reason) as (
+      select d.parent_id, d.reason from dead_job d where d.id = job_id
+      union
+      select d.parent_id, d.reason
+      from lineage a, lateral (select * from dead_job x where x.id = a.parent_id offset 0) d
+      where a.reason = 'parent died'
+    )
+    select from lineage a where a.reason = 'expired');
+end
+$$;
+
+comment on function _died_of_expiry is 'Private: returns whether a dead job has expired, or has died with an ancestor that has.';
+
+-- _keep_unwanted: returns how long a queue whose keep_dead is forever keeps a job that is not meant
+-- to run again, such as an expired one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _keep_unwanted()
+returns interval
+language sql
+immutable
+return interval '336 hours';
+
+comment on function _keep_unwanted is 'Private: returns how long a queue whose keep_dead is forever keeps a job that is not meant to run again, such as an expired one.';
+
+-- _keep_without_cause: returns how long a queue keeps a job that on_dead has cancelled, if no
+-- redrive can restore that job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _keep_without_cause(queue_id bigint)
+returns interval
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select case when q.keep_dead < _longest_duration() then q.keep_dead else _keep_unwanted() end
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
+end
+$$;
+
+comment on function _keep_without_cause is 'Private: returns how long a queue keeps a job that on_dead has cancelled, if no redrive can restore that job.';
+
 -- _own_keep_dead: returns the keep_dead of a job, or null if that of its queue applies. `redrives`
 -- is the job's column.
 --
@@ -12270,11 +12491,12 @@ $$;
 
 comment on function _own_keep_dead is 'Private: returns the keep_dead of a job, or null if that of its queue applies. `redrives` is the job''s column.';
 
--- _schedule_dead_purges: records when those of the given dead jobs that have their own keep_dead
--- are deleted.
+-- _schedule_dead_purges: records when those of the given dead jobs that have their own keep_dead,
+-- or have expired, are deleted.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
 -- Raises: nothing.
+-- Notes:  The queue's keep_dead can change, so _purge_by_own_retention tests it for an expired job.
 create or replace function _schedule_dead_purges(ids bigint[])
 returns void
 language plpgsql
@@ -12289,8 +12511,10 @@ begin
   insert into dead_purge (job_id, redrives, queue_id, purge_at)
   select d.id, d.redrives, d.queue_id, d.dead_at + d.keep_dead
   from (
-    select x.id, x.redrives, x.queue_id, x.dead_at, x.blocks,
-      _own_keep_dead(x.id, x.redrives) as keep_dead
+    select x.id, coalesce(x.redrives, 0) as redrives, x.queue_id, x.dead_at, x.blocks,
+      coalesce(_own_keep_dead(x.id, x.redrives), case
+        when x.reason = 'expired' or x.reason = 'parent died' and _died_of_expiry(x.id)
+        then _keep_unwanted() end) as keep_dead
     from dead_job x
     where x.id = any (ids)
     offset 0
@@ -12302,7 +12526,7 @@ begin
 end
 $$;
 
-comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead are deleted.';
+comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead, or have expired, are deleted.';
 
 -- _start_dead_retention: makes sweeps apply keep_dead to jobs that died earlier and have just been
 -- imported or unblocked.
@@ -12368,6 +12592,19 @@ end
 $$;
 
 comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
+
+-- _until_cause_ends: returns the keep_until of a cancelled job that stays as long as a dead job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The time is finite, because some drivers cannot read infinity from the view done_jobs.
+create or replace function _until_cause_ends()
+returns timestamptz
+language sql
+immutable
+return timestamptz '9999-01-01 00:00+00';
+
+comment on function _until_cause_ends is 'Private: returns the keep_until of a cancelled job that stays as long as a dead job.';
 
 -- _backlogged_groups: returns the first groups whose due jobs may be unable to run, in claim
 -- order.
@@ -15019,12 +15256,12 @@ $$;
 comment on function _window_has_ended is 'Private: returns whether a dedup key has had a window that is no longer open.';
 
 -- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
--- of a job that on_dead has cancelled. Returns null for any other job.
+-- of a cancelled job. Returns null for any other job.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  History keeps such a job for longer than its keep_done. That time only serves
---         restore_job, and must not make a producer drop new work.
+-- Notes:  The job's work is not done, so its history must not make a producer drop new work. Only a
+--         job that on_dead has cancelled can keep its ids:
 --         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
 --         external id. The new job would lack that prerequisite, so the old one keeps its id.
 --         So does a job with an acked descendant, whose work a new tree would repeat.
@@ -15040,21 +15277,24 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  kept_until timestamptz;
+  by_on_dead boolean;
 begin
   if job_id is null or exists (select from job j where j.id = job_id) then
     return null;
   end if;
-  select d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') into kept_until
-  from done_job d where d.id = job_id and d.restore_data ? 'cause';
+  -- `= 'cancelled'` would let the planner scan the index of irregular jobs.
+  select d.restore_data ? 'cause' into by_on_dead
+  from done_job d where d.id = job_id and d.outcome <> 'acked';
   if not found then
     return null;
+  elsif by_on_dead is not true then
+    return true;
   end if;
-  return kept_until <= _now()
-    and not exists (
+  return not exists (
       select from unnest(depends_on) u (id)
       where not exists (
-        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0)
+        and not _has_succeeded(u.id))
     and not exists (
       select
       from link l, lateral (
@@ -15077,7 +15317,7 @@ begin
 end
 $$;
 
-comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a job that on_dead has cancelled. Returns null for any other job.';
+comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a cancelled job. Returns null for any other job.';
 
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
 --
@@ -15411,6 +15651,116 @@ $$;
 
 comment on function _cancelled_dependents is 'Private: returns up to n jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
 
+-- _cancelled_for: returns the jobs that on_dead has cancelled while they waited directly for one of
+-- the given jobs, in id order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cancelled_for(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  waiting constant bigint[] := array(
+    select distinct w.id
+    from unnest(array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0)) w (id)
+    where not exists (select from job j where j.id = w.id offset 0));
+begin
+  -- Most calls end here, and so take no lock on history.
+  if waiting = '{}' then
+    return waiting;
+  end if;
+  return array(
+    select w.id
+    from unnest(waiting) w (id)
+    where exists (
+      select from done_job d
+      where d.id = w.id and d.keep_until > clock and d.restore_data ? 'cause'
+      offset 0)
+    order by w.id);
+end
+$$;
+
+comment on function _cancelled_for is 'Private: returns the jobs that on_dead has cancelled while they waited directly for one of the given jobs, in id order.';
+
+-- _cause_has_returned: returns whether a child or dependency of a job that on_dead has cancelled
+-- was redriven or restored since.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  All of them had ended at the cancellation. One that has returned is therefore live, or
+--         has already been acked, which shows only once no failed one is left.
+create or replace function _cause_has_returned(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (
+      select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+      where l.job_id = job_id and l.outcome is null)
+    or exists (select from link l where l.job_id = job_id)
+      and not exists (select from link l where l.job_id = job_id and l.outcome <> 'acked');
+end
+$$;
+
+comment on function _cause_has_returned is 'Private: returns whether a child or dependency of a job that on_dead has cancelled was redriven or restored since.';
+
+-- _cause_kept_until: returns until when the failures that cancel a job can be undone by a redrive,
+-- or null if none of them can.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The retention of a dead job or dead letter can change, so the result is _until_cause_ends
+--         while one is stored. _review_cancelled_job calculates it again once they are deleted.
+create or replace function _cause_kept_until(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  failed_id bigint;
+  kept_until timestamptz;
+begin
+  for failed_id in select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked' loop
+    kept_until := greatest(kept_until, case
+      when exists (select from dead_job d where d.id = failed_id) then _until_cause_ends()
+      when exists (
+        select from _successor(failed_id) letter (id), _stored_job(letter.id, clock) s
+        where s.state <> 'acked') then _until_cause_ends()
+      else (
+        select d.keep_until from done_job d
+        where d.id = failed_id and d.keep_until > clock and d.restore_data ? 'cause'
+        limit 1)
+    end);
+    exit when kept_until = _until_cause_ends();
+  end loop;
+  return kept_until;
+end
+$$;
+
+comment on function _cause_kept_until is 'Private: returns until when the failures that cancel a job can be undone by a redrive, or null if none of them can.';
+
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
 --
@@ -15435,11 +15785,45 @@ $$;
 
 comment on function _defer_link_flag is 'Private: schedules _flag_linked for a job at commit. It returns false if that is already scheduled.';
 
+-- _defer_reviews: makes the maintenance of their queues call _review_cancelled_job for these jobs.
+--
+-- Locks:  as _notify_if_idle.
+-- Raises: nothing.
+create or replace function _defer_reviews(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  if ids = '{}' then
+    return;
+  end if;
+  with deferred as (
+    insert into passed_over (queue_id, job_id)
+    select d.queue_id, u.id
+    from unnest(ids) u (id), lateral (select x.queue_id from done_job x where x.id = u.id limit 1) d
+    returning queue_id
+  )
+  select array_agg(distinct d.queue_id) into queue_ids from deferred d;
+  perform _notify_if_idle(q.id) from unnest(queue_ids) q (id);
+end
+$$;
+
+comment on function _defer_reviews is 'Private: makes the maintenance of their queues call _review_cancelled_job for these jobs.';
+
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
 -- Raises: nothing.
--- Notes:  For a dead letter, it also deletes the links of the job that died.
+-- Notes:  For a dead letter, it also deletes the links of the job that died. No redrive can then
+--         restore the jobs that this death has cancelled, so maintenance reviews them.
 create or replace function _delete_links(ids bigint[])
 returns void
 language plpgsql
@@ -15459,6 +15843,7 @@ begin
       returning l.on_id, l.child, l.outcome
     )
     select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+    perform _defer_reviews(_cancelled_for(ids)) where ids is not null;
   end loop;
 end
 $$;
@@ -15547,7 +15932,7 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
-      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- A running parent that a wait woke early keeps children = 0, which a retry needs.
       -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
@@ -15559,6 +15944,13 @@ declare
           order by l.job_id desc, -l.on_id desc
           limit 1
         ) l
+        offset 0)
+      -- A running parent that gains only a dependent stays evaluated, or it would run again.
+      and not exists (
+        select from job j
+        where j.id = u.id and case when j.children > 0 and j.lease_until is not null then (
+          select count(*) = j.children and count(l.outcome) = j.children
+          from link l where l.job_id = j.id and l.child) end
         offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
@@ -15746,7 +16138,7 @@ comment on function _link_lock_key is 'Private: returns the key of the advisory 
 
 -- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
--- Locks:  as _attach_children and _add_dependencies.
+-- Locks:  as _attach_children and _add_dependencies; the parent of a first declared child.
 -- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent.
 -- Notes:  A replaced job keeps its parent and its dependents. Its own dependencies are replaced.
 create or replace function _link_new_jobs(
@@ -15788,6 +16180,19 @@ begin
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
     perform _attach_children(ids, _link_new_jobs.parent_id);
+    -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
+    update job j
+    set on_dead = 'declared'
+    where j.id = _link_new_jobs.parent_id and j.on_dead is null
+      and (j.token = 0 or _tree_node() <> 'tree');
+  end if;
+  if cardinality(depends_on) > 0 then
+    -- A producer that repeats its calls gets a done job for that job's external id. The test for a
+    -- live job spares most dependencies the search of history.
+    depends_on := array(
+      select u.id from unnest(depends_on) u (id)
+      where case when exists (select from job j where j.id = u.id offset 0) then true
+        else not _has_succeeded(u.id) end);
   end if;
   if cardinality(depends_on) > 0 then
     perform _add_dependencies(ids, depends_on);
@@ -15857,6 +16262,31 @@ end
 $$;
 
 comment on function _linked_parent is 'Private: returns the id of the job that has a link to this child, or null.';
+
+-- _mark_evaluated: records that the run of a job has seen all its n children end, so that its ack
+-- is final.
+--
+-- Locks:  none. The caller has locked the job's row.
+-- Raises: nothing.
+-- Notes:  As in _evaluate_dependencies, a job without a group then needs no turn.
+create or replace function _mark_evaluated(job_id bigint, n bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job j
+  set children = n, turn = case when j.group_key is not null then j.turn end
+  where j.id = job_id and j.children is distinct from n;
+end
+$$;
+
+comment on function _mark_evaluated is 'Private: records that the run of a job has seen all its n children end, so that its ack is final.';
 
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
@@ -16125,10 +16555,10 @@ $$;
 
 comment on function _rejoin_absent_parent is 'Private: makes a parent that is a dead letter, or that on_dead has cancelled, wait for returning children in case it returns too. Returns false for any other parent.';
 
--- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
+-- _requeue_parents: reinserts acked jobs that have new children, and returns the other jobs.
 --
 -- Locks:  as _reinsert_parents.
--- Raises: nothing. Warns of a job whose new children all ended before its ack, which is final.
+-- Raises: nothing.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
 create or replace function _requeue_parents(acked job[])
@@ -16143,39 +16573,17 @@ set jit = off
 as $$
 declare
   parents constant bigint[] := array(
-    select distinct l.job_id
-    from link l
-    where l.job_id = any (array(select a.id from unnest(acked) a))
-      and l.child
-      and l.outcome is null
-    union
-    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
-    -- during that run.
     select a.id
     from unnest(acked) a
-    where case
-      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
-      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
-    end);
-  final_parent constant bigint := (
-    select min(a.id)
-    from unnest(acked) a
-    where case when a.children is null and a.id <> all (parents) then
-      exists (select from link l where l.job_id = a.id and l.child offset 0)
-        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
-        and not exists (
-          select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
-    end);
+    -- job.children counts the children that had ended before the run, or before its last wait for
+    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
+    where (
+      select count(*) > coalesce(a.children, 0) or bool_or(l.outcome is null)
+      from link l where l.job_id = a.id and l.child));
   acked_job job;
   ended job[] := array[]::job[];
   again job[] := array[]::job[];
 begin
-  if final_parent is not null then
-    raise warning 'the job does not run again, because its new children ended before its ack'
-      using errcode = '01JQ1',
-        detail = format('job %s', final_parent),
-        hint = 'Add the children in the transaction that acks the job.';
-  end if;
   if cardinality(parents) = 0 then
     return acked;
   end if;
@@ -16193,7 +16601,7 @@ begin
 end
 $$;
 
-comment on function _requeue_parents is 'Private: reinserts acked jobs that have unfinished children, and returns the other jobs.';
+comment on function _requeue_parents is 'Private: reinserts acked jobs that have new children, and returns the other jobs.';
 
 -- _require_live_jobs: checks that all the jobs are live and returns their ids in ascending order.
 --
@@ -16279,7 +16687,7 @@ begin
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead = 'cancel', not l.child)
+      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id
@@ -16309,6 +16717,37 @@ end
 $$;
 
 comment on function _restore_links is 'Private: reconnects redriven jobs to their parents, dependents and prerequisites.';
+
+-- _restore_obstacle: returns why a cancelled job cannot return to its queue, as an outcome of
+-- change_jobs, or null. The dead jobs in `redriven` count as live.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It does not examine the dedup key.
+create or replace function _restore_obstacle(ended done_job, redriven bigint[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case
+    when not exists (select from queue q where q.id = ended.queue_id and q.current)
+      then 'queue dropped'
+    when ended.parent_id is not null and _linked_parent(ended.id) is null
+      or ended.parent_id <> all (redriven)
+        and exists (select from dead_job p where p.id = ended.parent_id)
+      then 'parent ended'
+    when _is_superseded(ended.id) then 'duplicate'
+  end;
+end
+$$;
+
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
 
 -- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
 --
@@ -16361,11 +16800,12 @@ $$;
 comment on function _subtree_ids is 'Private: returns the jobs and all their live descendants, in lock order.';
 
 -- _supersede: records that a new job takes the external id of a cancelled job. Returns false if
--- that job has left history.
+-- that job has been restored or has left history.
 --
 -- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
 -- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
--- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done.
+-- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done. A job that a
+--         caller has cancelled has none.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -16381,8 +16821,9 @@ declare
   staying_dead bigint[];
   live_id bigint;
 begin
-  update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-  where d.id = _supersede.job_id;
+  -- A job that was cancelled under release 0001 has no restore_data.
+  update done_job d set restore_data = coalesce(d.restore_data, '{}') || '{"resubmitted": true}'
+  where d.id = _supersede.job_id and d.outcome <> 'acked';
   if not found then
     return false;
   end if;
@@ -16416,7 +16857,7 @@ begin
 end
 $$;
 
-comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has been restored or has left history.';
 
 -- _unpark_batch: the number of a job's dependents that one row of passed_over covers.
 --
@@ -16429,71 +16870,6 @@ immutable
 return 1000;
 
 comment on function _unpark_batch is 'Private: the number of a job''s dependents that one row of passed_over covers.';
-
--- _unpark_deferred_dependents: processes up to n of a queue's rows of passed_over that name an
--- ended job, and returns their number.
---
--- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
--- Raises: nothing.
--- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
---         an import, or one stored before release 0003, has no first id and covers all dependents.
---         The budget is charged for the unparked jobs, but at least for a quarter of the links.
-create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  allowed integer := least(n, (_budget_left('dependents')).n);
-  batch record;
-  links bigint;
-  dependents bigint[];
-  any_waiting boolean;
-  unparked bigint;
-  cost bigint;
-  processed bigint := 0::bigint;
-begin
-  for batch in
-    select p.ctid, p.job_id, p.group_key::bigint as first_id
-    from passed_over p
-    where p.queue_id = _unpark_deferred_dependents.queue_id and p.job_id is not null
-    order by 2, 3
-    limit allowed
-    for update skip locked
-  loop
-    delete from passed_over p where p.ctid = batch.ctid;
-    select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
-      bool_or(j.is_own and j.is_waiting)
-    into links, dependents, any_waiting
-    from (
-      select l.job_id from link l
-      where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
-      order by l.on_id, l.job_id
-      limit case when batch.first_id is not null then _unpark_batch() end
-    ) w
-    left join lateral (
-      select _queue_of(x.lane_id) = queue_id, x.waits_for = batch.job_id
-      from job x where x.id = w.job_id
-      offset 0
-    ) j (is_own, is_waiting) on true;
-    unparked := _unpark_waiting_jobs(dependents, array[batch.job_id], allowed);
-    -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
-    cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
-    perform _spend_budget('dependents', cost);
-    processed := processed + 1;
-    allowed := allowed - cost::integer;
-    exit when allowed <= 0;
-  end loop;
-  return processed;
-end
-$$;
-
-comment on function _unpark_deferred_dependents is 'Private: processes up to n of a queue''s rows of passed_over that name an ended job, and returns their number.';
 
 -- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
@@ -17731,7 +18107,7 @@ comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failur
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
--- Locks:  the job rows (SKIP LOCKED); as _cancel_dependent.
+-- Locks:  the job rows and a failed link of each (SKIP LOCKED); as _cancel_dependent.
 -- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
@@ -17770,6 +18146,12 @@ begin
       perform _unpark_group_jobs(array[_cleanup_item(
         dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
+      -- A redrive changes this link before it looks for cancelled jobs. With the lock, either the
+      -- redrive sees this cancellation, or the job stays live.
+      perform from link l
+      where l.job_id = dependent.id and -l.on_id = -failed_id and l.outcome <> 'acked'
+      for share skip locked;
+      continue when not found;
       perform _cancel_dependent(dependent, failed_id);
     end if;
   end loop;
@@ -17782,9 +18164,8 @@ comment on function _apply_on_dead is 'Private: cancels or holds jobs with a fai
 --
 -- Locks:  as _clean_up_jobs.
 -- Raises: nothing.
--- Notes:  Nobody asked for this cancellation, so history keeps the job at least as long as a dead
---         job, together with the cause. Its links stay for restore_job, until _repair_job_links
---         finds that the history has expired.
+-- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
+--         undo its cause, and at least for its keep_done. Its links stay as long as its history.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -17807,10 +18188,10 @@ begin
       dependent.awaited)],
     null, array[dependent.id], errors => array[cause]);
   select * into ended from _history_row(dependent, 'cancelled', null, clock);
-  ended.keep_until := greatest(ended.keep_until, clock + coalesce(
-    _own_keep_dead(dependent.id, dependent.redrives),
-    (select q.keep_dead from queue q where q.id = ended.queue_id and q.current),
-    (select q.keep_dead from queue q where q.version = dependent.settings)));
+  ended.keep_until := greatest(ended.keep_until, coalesce(
+    clock + _own_keep_dead(dependent.id, dependent.redrives),
+    _cause_kept_until(dependent.id),
+    clock + _keep_without_cause(ended.queue_id)));
   ended.restore_data := ended.restore_data
     || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
   insert into done_job values (ended.*);
@@ -18282,7 +18663,7 @@ begin
   -- uncommitted producer may depend on the job without having flagged it yet.
   if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
-    -- An acked job with unfinished children does not end. It runs again after them.
+    -- An acked job with new children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then
@@ -18401,6 +18782,64 @@ end
 $$;
 
 comment on function _forward_steps is 'Private: passes the steps, waits and signals of a deleted job to its dead letter (shift 1), or those of a dead letter to its replay (shift -1).';
+
+-- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
+--
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
+--         retry_state, for which it can wait for a sweep; its failed links FOR SHARE.
+-- Raises: as _restore_links.
+-- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
+--         them again, and is held while one is failed. Any other job that had some is suspended.
+create or replace function _insert_restored_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  suspended boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
+  restored job := _job_of_done(ended);
+  settings queue;
+begin
+  select * into settings from queue q where q.version = ended.settings;
+  -- A job stored or exported by release 0003 can have the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
+  perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if has_links and ended.restore_data ? 'cause' then
+    suspended := restored.waits_for is not null;
+  end if;
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
+  if has_links or ended.parent_id is not null
+    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
+  then
+    perform _restore_links(array[ended.id]);
+  end if;
+  perform _notify_if_idle(ended.queue_id);
+  return case when suspended then 'suspended' else 'restored' end;
+end
+$$;
+
+comment on function _insert_restored_job is 'Private: makes a live job from a history row. Returns restored or suspended.';
 
 -- _keep_links_for_replay: links new dead letters to those of their jobs that have a parent,
 -- children, dependencies or dependents. old_ids parallels letter_ids.
@@ -18535,7 +18974,7 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  with_side_rows bigint[];
+  to_schedule bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -18607,7 +19046,8 @@ begin
     array_agg(r.settings),
     array_agg(r.error order by r.id),
     -- redrives is also the flag for side rows; see _has_side_rows.
-    array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
+    array_agg(r.id) filter (where r.dlq_id is null
+      and (r.redrives is not null or _move_to_dead.reason in ('expired', 'parent died'))),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -18616,7 +19056,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, to_schedule, hooked, items, letter_ids, old_ids
   from removed r;
 
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
@@ -18627,12 +19067,12 @@ begin
     from unnest(hooked) h;
   end if;
 
-  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
+  -- Count the deaths, and schedule the deletions that the queue's keep_dead does not decide.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if with_side_rows is not null then
-    perform _schedule_dead_purges(with_side_rows);
+  if to_schedule is not null then
+    perform _schedule_dead_purges(to_schedule);
   end if;
 
   -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
@@ -18710,6 +19150,54 @@ $$;
 
 comment on function _release_keys_and_slots is 'Private: releases the dedup keys and group slots of deleted jobs, and notifies the idle consumers of queues with max_running.';
 
+-- _restore_cancelled_job: moves a cancelled job from history to its queue. Returns restored,
+-- suspended or duplicate.
+--
+-- Locks:  as _resolve_key and _insert_restored_job. The caller has locked the history row, so that
+--         only one caller reserves the key.
+-- Raises: JQ001 if the job's queue was dropped; as _insert_restored_job.
+create or replace function _restore_cancelled_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  job_id constant bigint := ended.id;
+  target queue;
+begin
+  if _is_superseded(job_id) then
+    return 'duplicate';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
+
+comment on function _restore_cancelled_job is 'Private: moves a cancelled job from history to its queue. Returns restored, suspended or duplicate.';
+
 -- _retry_unparks: retries up to n unparks of dependents and n of groups, as recorded in
 -- passed_over. It returns the number of dependency records processed plus the number of group jobs
 -- unparked.
@@ -18751,6 +19239,170 @@ end
 $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+
+-- _review_cancelled_job: restores a job that on_dead has cancelled if a failed child or dependency
+-- has returned, and ends its retention if they are all deleted.
+--
+-- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
+--         _restore_cancelled_job and _delete_side_rows.
+-- Raises: nothing.
+-- Notes:  Returns `restored`, `locked`, the obstacle to a restore, `unchanged`, or `shortened` for
+--         a retention. Returns null if the job is not cancelled any more.
+create or replace function _review_cancelled_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  ended done_job;
+  outcome text;
+begin
+  select * into ended from done_job d
+  where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+  for update skip locked;
+  if not found then
+    return (
+      select 'locked' from done_job d
+      where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+      limit 1);
+  end if;
+
+  if _cause_has_returned(job_id) then
+    -- The lock keeps the parent from ending after the test for obstacles.
+    perform from job j where j.id = ended.parent_id for key share skip locked;
+    if not found and exists (select from job j where j.id = ended.parent_id) then
+      return 'locked';
+    end if;
+    -- Two redrives of different prerequisites would deadlock if they waited for these links.
+    if exists (
+      select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+      except
+      select * from (
+        select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+        for share skip locked) x)
+    then
+      return 'locked';
+    end if;
+    outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome in ('restored', 'suspended') then
+      return 'restored';
+    end if;
+  end if;
+
+  if ended.keep_until <> _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
+    _cause_kept_until(job_id),
+    -- The obstacle may pass, and the job can then be restored by hand.
+    case when outcome is not null then clock + _keep_without_cause(ended.queue_id) end);
+  if ended.keep_until = _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  -- An update would move the row to another partition, which fails a caller that waits for it.
+  perform _delete_done_job(job_id);
+  if ended.keep_until > clock then
+    insert into done_job values (ended.*);
+  else
+    perform _delete_side_rows(array[job_id]);
+    perform _record_discarded_jobs(array[job_id]);
+  end if;
+  return coalesce(outcome, 'shortened');
+end
+$$;
+
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if a failed child or dependency has returned, and ends its retention if they are all deleted.';
+
+-- _review_cancelled_jobs: calls _review_cancelled_job for these jobs, and then for those that were
+-- cancelled because of a job that it has changed. It makes up to n calls, and defers the others.
+--
+-- Locks:  as _review_cancelled_job and _defer_reviews.
+-- Raises: nothing.
+-- Notes:  A job with several prerequisites can have several rows. Locked jobs are deferred too.
+create or replace function _review_cancelled_jobs(ids bigint[], n integer)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed bigint[];
+  deferred bigint[] := '{}'::bigint[];
+begin
+  while ids <> '{}' loop
+    changed := '{}'::bigint[];
+    deferred := deferred || ids[n + 1:];
+    foreach job_id in array ids[1:n] loop
+      n := n - 1;
+      outcome := _review_cancelled_job(job_id);
+      if outcome = 'locked' then
+        deferred := deferred || job_id;
+      elsif outcome is not null then
+        changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        return next;
+      end if;
+    end loop;
+    ids := _cancelled_for(changed);
+  end loop;
+  perform _defer_reviews(deferred);
+end
+$$;
+
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
+
+-- _review_dependents: restores or deletes the jobs that on_dead has cancelled because of jobs that
+-- the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.
+--
+-- Locks:  as _review_cancelled_jobs.
+-- Raises: nothing.
+-- Notes:  It handles one batch, plus one job for each given job. Maintenance handles the others.
+create or replace function _review_dependents(ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return query
+  select * from _review_cancelled_jobs(_cancelled_for(ids), _unpark_batch() + cardinality(ids));
+end
+$$;
+
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.';
+
+-- _review_within_budget: calls _review_cancelled_jobs for maintenance.
+--
+-- Locks:  as _review_cancelled_jobs.
+-- Raises: nothing.
+-- Notes:  A restore can wait for the producer that holds a dedup key. Maintenance must not, so it
+--         then defers all the jobs.
+create or replace function _review_within_budget(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  -- The budget of a large sweep is meant for cheaper rows.
+  allowed constant integer := least((_budget_left('dependents')).n, _unpark_batch());
+begin
+  perform _spend_budget('dependents', count(*) * _cost_of_review())
+  from _review_cancelled_jobs(ids, (allowed + _cost_of_review() - 1) / _cost_of_review());
+exception when lock_not_available then
+  perform _defer_reviews(ids);
+end
+$$;
+
+comment on function _review_within_budget is 'Private: calls _review_cancelled_jobs for maintenance.';
 
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
@@ -18931,6 +19583,78 @@ end
 $$;
 
 comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
+
+-- _unpark_deferred_dependents: processes up to n of a queue's rows of passed_over that name an
+-- ended job, and returns their number.
+--
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs and _review_within_budget.
+-- Raises: nothing.
+-- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
+--         an import, or one stored before release 0003, has no first id and covers all dependents.
+--         So does a row of _defer_reviews, which names a cancelled job.
+--         The budget is charged for the unparked jobs, but at least for a quarter of the links.
+create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed integer := least(n, (_budget_left('dependents')).n);
+  batch record;
+  links bigint;
+  dependents bigint[];
+  any_waiting boolean;
+  unparked bigint;
+  cost bigint;
+  to_review bigint[];
+  processed bigint := 0::bigint;
+begin
+  for batch in
+    select p.ctid, p.job_id, p.group_key::bigint as first_id
+    from passed_over p
+    where p.queue_id = _unpark_deferred_dependents.queue_id and p.job_id is not null
+    order by 2, 3
+    limit allowed
+    for update skip locked
+  loop
+    delete from passed_over p where p.ctid = batch.ctid;
+    select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
+      bool_or(j.is_own and j.is_waiting)
+    into links, dependents, any_waiting
+    from (
+      select l.job_id from link l
+      where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
+      order by l.on_id, l.job_id
+      limit case when batch.first_id is not null then _unpark_batch() end
+    ) w
+    left join lateral (
+      select _queue_of(x.lane_id) = queue_id, x.waits_for = batch.job_id
+      from job x where x.id = w.job_id
+      offset 0
+    ) j (is_own, is_waiting) on true;
+    unparked := _unpark_waiting_jobs(dependents, array[batch.job_id], allowed);
+    -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
+    cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
+    perform _spend_budget('dependents', cost);
+    if batch.first_id is null then
+      to_review := to_review || batch.job_id;
+      cost := cost + _cost_of_review();
+    end if;
+    processed := processed + 1;
+    allowed := allowed - cost::integer;
+    exit when allowed <= 0;
+  end loop;
+  perform _review_within_budget(to_review) where to_review is not null;
+  return processed;
+end
+$$;
+
+comment on function _unpark_deferred_dependents is 'Private: processes up to n of a queue''s rows of passed_over that name an ended job, and returns their number.';
 
 -- _add_job: runs the stages of enqueue that write, for a request that has passed _complete_request.
 --
@@ -19856,8 +20580,8 @@ begin
     raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
       using errcode = '01JQ1',
         detail = format('job %s', existing.holder),
-        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
-          'failed job with discard_dead and the cancelled one with discard_done.';
+        hint = 'Redrive the failed job, which restores this one. To start again, first remove the '
+          'failed job with discard_dead, and this one with discard_done if history keeps it.';
   elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(u.id)
     from unnest(coalesce(pending, array[existing.holder])) u (id);
@@ -20553,21 +21277,19 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them. If they all end before its ack, the job ends with a warning, so
-    prefer `wait_for_children`.
+    then runs again after them, even if they end before its ack. See also `wait_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning.
+    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
-    or `hold`. Null means `run` for children and `cancel` for dependencies.
+    or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
-    has cancelled. It is case-sensitive, and Python sends a UUID in lower case with hyphens. It also
-    names the job's dead letter, so export both queues together. A job that the call finds by its
-    dedup key gains the id.
+    stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
+    case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
+    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -21018,6 +21740,8 @@ Adds a tree of jobs atomically.
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
 outcome of a node is `existing`, its descendants are skipped.
+
+If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 
 Arguments:
   tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
@@ -22869,6 +23593,7 @@ as $$
 #variable_conflict use_variable
 declare
   held job;
+  added bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('rerun_for_children');
@@ -22880,11 +23605,13 @@ begin
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     return _lost_or_gone(job_id);
-  elsif not exists (
-    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
-    except
-    select unnest(seen))
-  then
+  end if;
+  added := array(
+    select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known);
+  if not exists (select unnest(added) except select unnest(seen)) then
+    -- A parent that a wait woke early has children = 0, and runs again in any case.
+    perform _mark_evaluated(job_id, known + cardinality(added))
+    where added <> '{}' and held.children is null;
     return 'none';
   end if;
   delete from job j where j.id = job_id;
@@ -22896,17 +23623,16 @@ end
 $$;
 
 comment on function rerun_for_children is $comment$
-Acks a run that has added children, so that the job runs again even if they have already ended.
+Decides whether a run that has polled its new children must be repeated.
 
-Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
-apart. New handlers should use `wait_for_children` instead.
+A job that adds children runs again after them. A handler that waits for them by polling would
+therefore never end. If `seen` has all of the new children, this call makes the next `ack` final.
+Otherwise it acks the job, which then runs again. New handlers should use `wait_for_children`.
 
-The Python worker calls it if a handler has read `job.children`, except for a batch. To avoid the
-second run, call `child_results` after the children have ended. Such a handler should add its
-children in `job.transaction()` or `batch.transaction()`, so that a failed run leaves none behind.
+The Python worker calls it, except for a batch, if a handler has seen the end of any job through
+`child_results`, `wait`, `get_result` or `get_job`.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
-as in `ack`.
+Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -24196,7 +24922,8 @@ begin
       due.max_attempts := frequent_attempts;
     end if;
     if target.keep_dead >= _longest_duration() then
-      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+      job_options := jsonb_build_object('keep_dead', _keep_unwanted())
+        || coalesce(job_options, '{}');
     end if;
   end if;
   select e.job_id, e.outcome into job_id, outcome
@@ -27506,13 +28233,11 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
-    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
+    -- No prerequisite is left to wait for.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
-    update job j
-    set children = total, turn = case when j.group_key is not null then j.turn end
-    where j.id = job_id and total > 0 and j.children is distinct from total;
     children := coalesce(children, total);
+    -- A replayed wait does not cover later children, however early they have ended.
+    perform _mark_evaluated(job_id, total) where children = total and total > 0;
     select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
     from save_step(job_id, token, name, to_jsonb(children)) s;
   elsif children is not null and not exists (
@@ -27737,7 +28462,7 @@ comment on function _dead_tree_ids is 'Private: returns the given dead jobs and 
 -- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
 -- returns their number.
 --
--- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
+-- Locks:  as _delete_side_rows and _review_within_budget. The caller has locked the dead jobs.
 -- Raises: nothing.
 -- Notes:  The budget is charged the stored size, because a deletion does not decompress.
 create or replace function _delete_dead_jobs(ids bigint[])
@@ -27775,6 +28500,7 @@ begin
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
   return cardinality(ids)::bigint;
 end
 $$;
@@ -27972,6 +28698,23 @@ $$;
 
 comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
 
+-- _member_jobs: returns the ids under which these dead jobs and dead letters have their links.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _member_jobs(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id));
+end
+$$;
+
+comment on function _member_jobs is 'Private: returns the ids under which these dead jobs and dead letters have their links.';
+
 -- _oldest_orphans: returns those of a queue's oldest dead jobs that a redrive of the queue must
 -- skip, because the parent of their tree has ended or is superseded.
 --
@@ -28016,12 +28759,13 @@ $$;
 
 comment on function _oldest_orphans is 'Private: returns those of a queue''s oldest dead jobs that a redrive of the queue must skip, because the parent of their tree has ended or is superseded.';
 
--- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
--- and returns their number.
+-- _purge_by_own_retention: deletes up to n dead jobs of a queue whose row of dead_purge is due, and
+-- returns their number.
 --
 -- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
 -- Raises: nothing.
--- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
+-- Notes:  A row is outdated if its job was redriven or deleted while the row was locked. The row of
+--         an expired job without its own keep_dead applies only if the queue's is forever.
 create or replace function _purge_by_own_retention(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -28034,6 +28778,9 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  is_forever constant boolean := (
+    select q.keep_dead >= _longest_duration()
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
   ids bigint[];
   outdated tid[];
 begin
@@ -28042,7 +28789,10 @@ begin
   into ids, outdated
   from (
     select p.ctid, p.job_id, exists (
-      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+      select from dead_job d
+      where d.id = p.job_id and coalesce(d.redrives, 0) = p.redrives
+        and (is_forever or _own_keep_dead(d.id, d.redrives) is not null)
+      offset 0) as applies
     from dead_purge p
     where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
     order by p.purge_at
@@ -28062,12 +28812,12 @@ begin
     from dead_job d
     where d.id = any (ids)
       and not d.blocks
-      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+      and clock - d.dead_at > coalesce(_own_keep_dead(d.id, d.redrives), _keep_unwanted())
     for update skip locked));
 end
 $$;
 
-comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue whose row of dead_purge is due, and returns their number.';
 
 -- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
 -- their own keep_dead, and returns their number.
@@ -28258,7 +29008,7 @@ begin
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
-  perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
+  perform _check_choice('on_dead', nullif(saved.on_dead, 'declared'), '{run,cancel,hold}');
 
   if letter ? 'restore_data' then
     had := _letter_settings(letter, origin);
@@ -28488,8 +29238,7 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(ids));
     return;
   end if;
 
@@ -28596,6 +29345,33 @@ end
 $$;
 
 comment on function _replayed_id is 'Private: returns the id that the job of a dead letter had, or null if that is unknown.';
+
+-- _restore_dependents: calls _review_dependents for a redrive whose result omits the dependents.
+--
+-- Locks:  as _review_dependents.
+-- Raises: the warning 01JQ1 if a job cannot return.
+create or replace function _restore_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  obstacles constant text[] := array(
+    select distinct format('job %s: %s', r.job_id, r.outcome)
+    from _review_dependents(ids) r
+    -- A new tree does the work of a superseded job.
+    where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+    order by 1);
+begin
+  if obstacles <> '{}' then
+    raise warning 'the redrive cannot restore every job that on_dead has cancelled'
+      using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
+  end if;
+end
+$$;
+
+comment on function _restore_dependents is 'Private: calls _review_dependents for a redrive whose result omits the dependents.';
 
 -- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
 -- queue.
@@ -28809,7 +29585,7 @@ $comment$;
 
 -- discard_dead: deletes dead jobs and unblocks their groups.
 --
--- Locks:  as _lock_dead_jobs, _unpark_group_jobs and _delete_side_rows.
+-- Locks:  as _lock_dead_jobs, _unpark_group_jobs, _delete_side_rows and _review_dependents.
 -- Raises: as _lock_dead_jobs.
 create or replace function discard_dead(
   dead_ids bigint[] default null,
@@ -28841,6 +29617,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end
 $$;
@@ -28849,6 +29626,9 @@ comment on function discard_dead is $comment$
 Permanently deletes dead jobs.
 
 Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+The jobs that `on_dead` has cancelled because of them are deleted too, unless another dead job or
+their `keep_done` keeps them.
 
 A role with `control` but not `admin` must pass `dead_ids`.
 
@@ -28867,7 +29647,8 @@ $comment$;
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
 -- Locks:  for dead_ids, as _lock_dead_members and _lock_dead_jobs; for a queue, as
---         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs.
+--         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs and
+--         _restore_dependents.
 -- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null; the warning 01JQ1.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
@@ -28891,6 +29672,7 @@ as $$
 declare
   members bigint[];
   ids bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
@@ -28915,12 +29697,14 @@ begin
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
   ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
+  returning_jobs := _member_jobs(ids);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
   from unnest(ids) with ordinality u (id, ordinal)
   full join letters l on l.letter_id = u.id
   order by u.ordinal;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -28931,6 +29715,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
+
+The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
+wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
+the result. The call warns of those that cannot return, for example because their dedup key is held.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
@@ -28956,7 +29744,8 @@ $comment$;
 
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
+-- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees, _redrive_jobs and
+--         _restore_dependents.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run; the
 --         warning 01JQ1.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs.
@@ -28981,6 +29770,7 @@ declare
   clock constant timestamptz := _now();
   selected bigint[];
   members bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive_queue');
   perform _check_not_null('dry_run', dry_run);
@@ -29028,6 +29818,7 @@ begin
         detail = 'the selected dead letters belong to trees that another transaction has locked',
         hint = 'Omit n, or repeat the call later.';
   end if;
+  returning_jobs := _member_jobs(members);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -29035,6 +29826,7 @@ begin
   left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
   where r.letter_id is not null
   order by 1;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -29044,7 +29836,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
-tree stay if they are claimed or suspended, or if their queue cannot accept them.
+tree stay if they are claimed or suspended, or if their queue cannot accept them. The jobs that
+`on_dead` has cancelled are restored as in `redrive`.
 
 The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
 all of them, it warns that later ones may be left.
@@ -29524,8 +30317,8 @@ declare
     "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
-    "keep_done": null,
-    "keep_dead": "336 hours",
+    "keep_done": "48 hours",
+    "keep_dead": "9007199254740 ms",
     "dead_letter_queue": null,
     "policy": "standard",
     "max_running": null,
@@ -29863,8 +30656,9 @@ Arguments:
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
-  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
-  keep_dead: How long dead jobs are kept. Null means 14 days.
+  keep_done: How long done and cancelled jobs are kept. 0 keeps none. Null means 2 days.
+  keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
+    expired is still deleted after 14 days, with the descendants that died with it.
   dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
   policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
     `exclusive`, as the view `queues` describes them. Null means `standard`.
@@ -30048,6 +30842,82 @@ Example:
   -- t
 $comment$;
 
+-- purge_history: deletes the done and cancelled jobs of a queue.
+--
+-- Locks:  the history rows; as _delete_side_rows and _record_discarded_jobs.
+-- Raises: JQ001 if no queue has had the name; 22023 for a null queue or a negative n.
+create or replace function purge_history(queue text, n integer default null)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  batch_size constant integer := 10000;
+  queue_ids bigint[];
+  ids bigint[];
+  deleted bigint := 0::bigint;
+begin
+  perform _check_caller('purge_history');
+  if n < 0 then
+    raise exception 'n is % but must be at least 0', n using errcode = '22023';
+  end if;
+  -- History outlasts its queue, so dropped queues count too. Each branch has its own index.
+  queue_ids := array(
+    select q.id from queue q where q.name = purge_history.queue collate "C" and q.current
+    union
+    select q.id from queue q where q.name = purge_history.queue collate "C" and not q.current);
+  if queue_ids = '{}' then
+    perform _find_queue(queue); -- Raises the error.
+  end if;
+
+  -- One query selects all batches. A query for each would pass the rows of the earlier ones.
+  for ids in
+    select array_agg(h.id)
+    from (
+      select d.id, row_number() over () / batch_size as batch
+      from done_job d
+      where d.queue_id = any (queue_ids)
+        and (d.restore_data ? 'cause' and d.keep_until > clock) is not true
+      limit n
+    ) h
+    group by h.batch
+  loop
+    -- A job that was restored in the meantime needs its side rows.
+    with removed as (delete from done_job d where d.id = any (ids) returning d.id)
+    select array(select r.id from removed r) into ids;
+    perform _delete_side_rows(ids);
+    perform _record_discarded_jobs(ids);
+    deleted := deleted + cardinality(ids);
+  end loop;
+  return deleted;
+end
+$$;
+
+comment on function purge_history is $comment$
+Permanently deletes the done and cancelled jobs of a queue, with their results and errors.
+
+Returns the number deleted. Their external ids become free. Jobs that `on_dead` has cancelled stay,
+because they can return with the job that failed; `discard_done` deletes one of them.
+
+Arguments:
+  queue: The name of the queue. Dropped queues of that name are included.
+  n: The most jobs to delete, at least 0. Null means all. To avoid a long transaction, commit and
+    repeat the call until it returns less than `n`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_history('emails');
+  -- 1
+$comment$;
+
 -- purge_queue: deletes all jobs of a queue that are not running.
 --
 -- Locks:  as _remove_jobs. Waits for a concurrent claim and then skips its jobs.
@@ -30143,7 +31013,7 @@ return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
   jsonb_strip_nulls(jsonb_build_object(
     'expires_in', case when payload #> '{restore_data,own}' ? 'expires_in'
       then payload #>> '{restore_data,expires_in}' end,
-    'on_dead', payload #>> '{restore_data,on_dead}',
+    'on_dead', nullif(payload #>> '{restore_data,on_dead}', 'declared'),
     'keep_done', payload #>> '{options,keep_done}',
     'keep_dead', payload #>> '{options,keep_dead}',
     'max_run_time', payload #>> '{options,max_run_time}',
@@ -30428,7 +31298,9 @@ begin
   from dead_job d where d.id = job_id
   union all
   select d.outcome, d.settings, d.redrives,
-    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    -- A job that on_dead has cancelled is kept beyond its keep_done.
+    case when d.restore_data ? 'cause' then (d.restore_data ->> 'keep_done')::interval
+      else least(d.keep_until, d.done_at + _longest_duration()) - d.done_at end,
     (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
     _letter_options(d.payload)
   from done_job d where d.id = job_id and d.keep_until > clock;
@@ -30439,7 +31311,7 @@ begin
 
   options := jsonb_build_object(
     'expires_in', justify_hours(stored.expires_in),
-    'on_dead', stored.on_dead,
+    'on_dead', nullif(stored.on_dead, 'declared'),
     'keep_done', (
       select justify_hours(coalesce(stored.keep_done, '0'))
       from queue q
@@ -30630,7 +31502,7 @@ Returns whether and how a job has ended, or no row if it is not stored.
 `letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
 job that failed and that job's error.
 
-`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+`kept` is false for a live job whose `keep_done` is 0, which discards its result, and for a done
 job that was acked without a result.
 
 An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
@@ -34607,8 +35479,7 @@ begin
     return query select unnest(rejected), outcome;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(members));
   else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);
@@ -34735,62 +35606,6 @@ end
 $$;
 
 comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
-
--- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
---
--- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
---         retry_state, for which it can wait for a sweep.
--- Raises: as _restore_links.
--- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
---         them again, and is held while one is failed. Any other job that had some is suspended.
-create or replace function _insert_restored_job(ended done_job)
-returns text
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  suspended boolean := ended.restore_data ? 'had_prerequisites';
-  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
-  restored job := _job_of_done(ended);
-  settings queue;
-begin
-  select * into settings from queue q where q.version = ended.settings;
-  -- A job stored or exported by release 0003 can have the run time of a wait.
-  restored.run_at := _due_before_wait(restored.id, restored.run_at);
-  restored := _reenter_job(
-    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
-  perform _reset_side_rows(array[ended.id], options => false);
-  delete from retry_state s where s.job_id = ended.id;
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
-  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
-  if ended.restore_data is null then
-    restored.keep_done := settings.keep_done;
-  end if;
-  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
-  if has_links and ended.restore_data ? 'cause' then
-    suspended := restored.waits_for is not null;
-  end if;
-  if suspended then
-    restored.resume_at := restored.run_at;
-    restored.run_at := 'infinity';
-  end if;
-  insert into job overriding system value values (restored.*);
-  if has_links or ended.parent_id is not null
-    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
-  then
-    perform _restore_links(array[ended.id]);
-  end if;
-  perform _notify_if_idle(ended.queue_id);
-  return case when suspended then 'suspended' else 'restored' end;
-end
-$$;
-
-comment on function _insert_restored_job is 'Private: makes a live job from a history row. Returns restored or suspended.';
 
 -- _live_dead_or_gone: returns the outcome for a job that was not found in history.
 --
@@ -35031,8 +35846,7 @@ comment on function _reconfigure_batch is 'Private: gives those of the given job
 -- _redrive_with_dependents: redrives or replays a batch as _change_dead_batch does, and restores
 -- the jobs that on_dead has cancelled because of its jobs.
 --
--- Locks:  the history rows, in id order; as _lock_dead_members; the live parents of all these jobs,
---         as _lock_jobs; as _change_dead_batch and restore_job. None in a dry run.
+-- Locks:  as _change_dead_batch and _review_dependents. None in a dry run.
 -- Raises: as _change_dead_batch.
 -- Notes:  The outcome is null for a dependent that stays cancelled because none of its
 --         prerequisites has returned, such as a job behind a duplicate.
@@ -35053,54 +35867,32 @@ set jit = off
 as $$
 declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
-  -- Parallel to members. The links of a dead letter's job remain under the id of that job.
-  member_jobs constant bigint[] := array(
-    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
-  dependents bigint[];
+  member_jobs constant bigint[] := _member_jobs(members);
+  changed bigint[];
   returned bigint[];
 begin
-  -- 1. Lock the rows for both of the following steps now, to keep the lock order.
-  if not dry_run then
-    dependents := _cancelled_dependents(member_jobs);
-    perform from done_job d where d.id = any (dependents) order by d.id for update;
-    perform _lock_dead_members(members);
-    perform _lock_jobs(
-      array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
-      descendants => false);
-  end if;
-
-  -- 2. Redrive or replay the batch, and collect the jobs that have returned.
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
-      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+      changed := array_append(changed, job_id);
     end if;
     return next;
   end loop;
+  returned := array(
+    select coalesce(m.member_job, c.id)
+    from unnest(changed) c (id)
+    left join unnest(members, member_jobs) m (id, member_job) using (id));
 
-  -- 3. Restore their dependents. The nearest come first, so a restored job counts as a live
-  -- prerequisite of the later ones. A dry run reports at most 1,000.
-  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
-    select case
-      -- restore_job would raise an error for a dropped queue or an ended parent.
-      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
-        then 'queue dropped'
-      -- The parent's link is gone, or the parent is dead and does not return with this batch.
-      when d.parent_id is not null and _linked_parent(d.id) is null
-        or d.parent_id <> all (returned)
-          and exists (select from dead_job p where p.id = d.parent_id offset 0)
-        then 'parent ended'
-      -- A dry run does not examine dedup keys.
-      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
-      -- Restore the job only if one of its prerequisites is live.
-      when exists (
-        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
-        where l.job_id = d.id)
-        then replace(restore_job(d.id), 'suspended', 'restored')
-    end
-    into outcome
-    from done_job d where d.id = job_id;
-    return next;
-  end loop;
+  if dry_run then
+    return query
+    select u.id, coalesce(_restore_obstacle(d.ended, returned), 'restored')
+    from unnest(_cancelled_dependents(returned, _unpark_batch())) u (id),
+      lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+  else
+    return query
+    select r.job_id, max(r.outcome) filter (where r.outcome not in ('shortened', 'unchanged'))
+    from _review_dependents(returned) r
+    group by r.job_id;
+  end if;
 end
 $$;
 
@@ -35273,6 +36065,8 @@ Cancels a job, even if it is running.
 Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
 nothing if the job has unfinished children and `cascade` is false.
 
+A new job can take the external id of the cancelled one, which then cannot be restored.
+
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
 channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue. Expiry, an
 ancestor's death and dropping or moving the queue also send the id.
@@ -35436,10 +36230,10 @@ begin
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay', 'discard') and not cascade
+    where action = 'discard'
     union all
     select * from _redrive_with_dependents(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay') and cascade
+    where action in ('redrive', 'replay')
   ) c (id, result) using (id)
   order by id;
 end
@@ -35450,6 +36244,10 @@ Applies an action to the next batch of the jobs that match a filter.
 
 Returns one row per job, in id order, including other members of a tree that is cancelled or
 redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+`redrive` and `replay` also restore the jobs that `on_dead` has cancelled, as the function `redrive`
+does. Those get the outcome `restored`, even if they are held for another failed job. The result
+lists about 1,000 of them, and omits those that are left to maintenance.
 
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
@@ -35473,10 +36271,8 @@ Arguments:
     selects the ids above AFTER and up to LAST.
   n: How many matching jobs to select, at least 1.
   dry_run: Whether to return the rows without locking or changing any job.
-  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
-    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
-    1,000 of them. Other actions require false.
+  cascade: Whether `cancel` includes descendants that do not match. `redrive` and `replay` ignore
+    it, and other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 
@@ -35540,7 +36336,7 @@ $comment$;
 
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row; as _delete_side_rows and _record_discarded_jobs.
+-- Locks:  the history row; as _delete_side_rows, _record_discarded_jobs and _review_dependents.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -35553,6 +36349,9 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  was_cancelled constant boolean :=
+    exists (select from done_job d where d.id = job_id and d.restore_data ? 'cause');
 begin
   perform _check_caller('discard_done');
   if not _delete_done_job(job_id) then
@@ -35560,6 +36359,7 @@ begin
   end if;
   perform _delete_side_rows(array[job_id]);
   perform _record_discarded_jobs(array[job_id]);
+  perform _review_dependents(array[job_id]) where was_cancelled;
   return 'discarded';
 end
 $$;
@@ -35902,9 +36702,8 @@ $comment$;
 
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _resolve_key and _insert_restored_job.
+-- Locks:  the history row; as _restore_cancelled_job and _defer_reviews.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
--- Notes:  The history row is locked before the key, so that only one caller reserves the key.
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -35918,7 +36717,7 @@ set jit = off
 as $$
 declare
   ended done_job;
-  target queue;
+  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -35926,42 +36725,26 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif _is_superseded(job_id) then
-    return 'duplicate';
   end if;
-
-  select * into target from queue q where q.id = ended.queue_id and q.current;
-  if not found then
-    raise exception 'cannot restore a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', job_id),
-        hint = 'Enqueue its payload into another queue.';
+  outcome := _restore_cancelled_job(ended);
+  -- A redrive finds the jobs that were cancelled after this one only while this one is cancelled.
+  if outcome <> 'duplicate' and ended.restore_data ? 'cause' then
+    perform _defer_reviews(_cancelled_for(array[job_id]));
   end if;
-  if ended.dedup_key is not null then
-    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
-      return 'duplicate';
-    end if;
-    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
-  end if;
-  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
-  if _cancelled_by(ended.restore_data) is null then
-    perform _warn_of_repeated_work(array[job_id]);
-  end if;
-  perform _delete_done_job(job_id);
-  return _insert_restored_job(ended);
+  return outcome;
 end
 $$;
 
 comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
-A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+have returned. Maintenance then restores the jobs that were cancelled because of it. Any other job
+that had children or unmet dependencies is suspended until `resume`, and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
@@ -36528,7 +37311,7 @@ begin
         format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
       return;
     elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
-      -- The failure matters unless on_dead is run, which is the default for a child.
+      -- The failure matters unless on_dead is run, which null means for a child.
       failed_id := coalesce(failed_id, edge.on_id);
     end if;
   end loop;
@@ -38415,7 +39198,7 @@ begin
       when j.keep_done < '0' then 'keep_done'
       when not isfinite(j.enqueued_at) then 'enqueued_at'
       when octet_length(j.group_key) > 1000 then 'group_key'
-      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.on_dead not in ('run', 'cancel', 'hold', 'declared') then 'on_dead'
       when j.parent_id = j.id then 'parent_id'
       when type <> 'job' then null
       when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
@@ -41507,6 +42290,16 @@ begin
           select from link l
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
+    -- As a safeguard, review some jobs that are kept for a cause that has returned or is deleted. A
+    -- deletion does not see a concurrent cancellation, and drop_queue deletes deferred reviews.
+    perform _defer_reviews(array(
+      select g.id
+      from unnest(gone[1:100]) g (id)
+      where case when exists (
+          select from done_job d
+          where d.id = g.id and d.keep_until = _until_cause_ends() offset 0)
+        then _cause_kept_until(g.id) is distinct from _until_cause_ends() end
+        and g.id not in (select p.job_id from passed_over p where p.job_id is not null)));
   end if;
   -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then
@@ -41809,7 +42602,8 @@ comment on function _side_rows_are_swept is 'Private: returns whether a claim of
 
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
--- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
+-- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue, _sweep_side_rows and
+--         _trim_unswept_history.
 -- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -41840,14 +42634,15 @@ begin
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
 
-  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
-  -- passes all deleted rows that a held snapshot can see.
+  -- Side rows and expired history are not indexed by queue. A session checks them only once a
+  -- minute, because the scan passes all deleted rows that a held snapshot can see.
   if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
     perform _spend_budget('shared', max_side_rows);
-    if _sweep_side_rows(max_side_rows) then
+    -- Unlike OR, the array runs both tasks.
+    if true = any (array[_sweep_side_rows(max_side_rows), _trim_unswept_history(clock)]) then
       return true;
     end if;
     perform _record_side_row_sweep(clock);
@@ -42363,8 +43158,8 @@ $comment$;
 --
 -- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
---         function, which workers call in turns (reserve_sweep).
+-- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and the truncation
+--         of history need this function, which workers call in turns (reserve_sweep).
 --         It scans each lane from its start. While a snapshot is held, that scan passes every job
 --         finished since, so call it about once a minute.
 create or replace function sweep(n integer default 1000)
@@ -43110,8 +43905,7 @@ volatile
 set search_path from current
 as $$
 declare
-  swept_at constant timestamptz := (
-    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  swept_at constant timestamptz := _last_sweep_at();
   clock constant timestamptz := _now();
   -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
   yesterday constant date := (clock at time zone 'UTC')::date - 1;
@@ -43125,7 +43919,7 @@ begin
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
         yesterday, coalesce(swept_at::text, 'never')),
-      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+      format('Claims have not removed them. Start a worker with sweeps on. Or, under READ '
         'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
 end
@@ -45364,7 +46158,8 @@ begin
   end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
+    children = (select count(*) from link l where l.job_id = j.id and l.child),
+    on_dead = nullif(j.on_dead, 'declared')
   where j.id = any (locked)
     and not _is_parked(j.turn)
     and j.run_at < 'infinity'
@@ -49251,6 +50046,50 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 set local check_function_bodies = off;
 
+create or replace function _delete_history(part regclass, today date)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  allowed constant bigint := (_budget_left('history')).bytes;
+  address tid;
+  size bigint;
+  taken tid[] := array[]::tid[];
+  bytes bigint := 0::bigint;
+  days bigint;
+begin
+  for address, size in execute format($sql$
+    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
+      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
+      + coalesce(pg_column_size(last_error), 0)
+    from %s
+    where (keep_until at time zone 'UTC')::date < $1
+    order by (keep_until at time zone 'UTC')::date
+    limit 100000$sql$, part) using today
+  loop
+    exit when bytes >= allowed;
+    taken := taken || address;
+    bytes := bytes + size;
+  end loop;
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < 100000 then bytes else allowed end);
+  execute format($sql$
+    with deleted as (
+      delete from %s
+      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
+      returning keep_until
+    )
+    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
+  into days using today, taken;
+  return days;
+end
+$$;
+
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -50813,6 +51652,8 @@ language sql
 stable
 return coalesce(nullif(
   current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
+
+comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
 
 comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
 

@@ -205,6 +205,52 @@ begin
 end
 $$;
 
+create or replace function _apply_on_dead(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  dependent job;
+  failed_id bigint;
+begin
+  for dependent in
+    select j.* from job j
+    where j.id = any (ids) and j.linked and not _is_parked(j.turn) and j.lease_until is null
+    order by j.id
+    for update skip locked
+  loop
+    failed_id := _failed_dependency(dependent.id, dependent.on_dead);
+    continue when failed_id is null or _has_unmet_deps(dependent.id, 'run');
+    dependent.last_error := format('job %s did not succeed', failed_id);
+    if dependent.on_dead = 'hold' then
+      update job j
+      set turn = _turn_queued(),
+        waits_for = failed_id,
+        resume_at = _time_to_resume(dependent, _now()),
+        run_at = 'infinity',
+        last_error = dependent.last_error
+      where j.id = dependent.id;
+      perform _unpark_group_jobs(array[_cleanup_item(
+        dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
+    else
+      -- A redrive changes this link before it looks for cancelled jobs. With the lock, either the
+      -- redrive sees this cancellation, or the job stays live.
+      perform from link l
+      where l.job_id = dependent.id and -l.on_id = -failed_id and l.outcome <> 'acked'
+      for share skip locked;
+      continue when not found;
+      perform _cancel_dependent(dependent, failed_id);
+    end if;
+  end loop;
+end
+$$;
+
 create or replace function _apply_replacement(queue_id bigint, key text)
 returns void
 language plpgsql
@@ -590,6 +636,38 @@ begin
 end
 $$;
 
+create or replace function _cancel_dependent(dependent job, failed_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cause constant text := _failure_of(dependent.id, failed_id);
+  ended done_job;
+begin
+  delete from job j where j.id = dependent.id;
+  perform _clean_up_jobs('cancelled',
+    array[_cleanup_item(
+      dependent.id, dependent.lane_id, dependent.dedup_key, dependent.group_key,
+      dependent.awaited)],
+    null, array[dependent.id], errors => array[cause]);
+  select * into ended from _history_row(dependent, 'cancelled', null, clock);
+  ended.keep_until := greatest(ended.keep_until, coalesce(
+    clock + _own_keep_dead(dependent.id, dependent.redrives),
+    _cause_kept_until(dependent.id),
+    clock + _keep_without_cause(ended.queue_id)));
+  ended.restore_data := ended.restore_data
+    || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
+  insert into done_job values (ended.*);
+end
+$$;
+
 create or replace function _cancel_if_queued(job_id bigint)
 returns void
 language plpgsql
@@ -706,6 +784,178 @@ begin
       ) d
     )
     select w.id from down w where w.is_dependent limit n);
+end
+$$;
+
+create or replace function _cancelled_for(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  waiting constant bigint[] := array(
+    select distinct w.id
+    from unnest(array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0)) w (id)
+    where not exists (select from job j where j.id = w.id offset 0));
+begin
+  -- Most calls end here, and so take no lock on history.
+  if waiting = '{}' then
+    return waiting;
+  end if;
+  return array(
+    select w.id
+    from unnest(waiting) w (id)
+    where exists (
+      select from done_job d
+      where d.id = w.id and d.keep_until > clock and d.restore_data ? 'cause'
+      offset 0)
+    order by w.id);
+end
+$$;
+
+comment on function _cancelled_for is 'Private: returns the jobs that on_dead has cancelled while they waited directly for one of the given jobs, in id order.';
+
+create or replace function _cause_has_returned(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (
+      select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+      where l.job_id = job_id and l.outcome is null)
+    or exists (select from link l where l.job_id = job_id)
+      and not exists (select from link l where l.job_id = job_id and l.outcome <> 'acked');
+end
+$$;
+
+comment on function _cause_has_returned is 'Private: returns whether a child or dependency of a job that on_dead has cancelled was redriven or restored since.';
+
+create or replace function _cause_kept_until(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  failed_id bigint;
+  kept_until timestamptz;
+begin
+  for failed_id in select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked' loop
+    kept_until := greatest(kept_until, case
+      when exists (select from dead_job d where d.id = failed_id) then _until_cause_ends()
+      when exists (
+        select from _successor(failed_id) letter (id), _stored_job(letter.id, clock) s
+        where s.state <> 'acked') then _until_cause_ends()
+      else (
+        select d.keep_until from done_job d
+        where d.id = failed_id and d.keep_until > clock and d.restore_data ? 'cause'
+        limit 1)
+    end);
+    exit when kept_until = _until_cause_ends();
+  end loop;
+  return kept_until;
+end
+$$;
+
+comment on function _cause_kept_until is 'Private: returns until when the failures that cancel a job can be undone by a redrive, or null if none of them can.';
+
+create or replace function _change_dead_batch(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  selected bigint[] := ids;
+  members bigint[];
+  below_superseded bigint[];
+  rejected bigint[];
+begin
+  if action = 'replay' then
+    selected := array(select j.id from job j where j.id = any (ids) and _can_replay(j.payload));
+  end if;
+  if not dry_run then
+    members := _lock_dead_members(
+      case action when 'discard' then ids else _dead_tree_ids(selected, orphans => true) end);
+    selected := _still_matching(
+      filter, array(select unnest(selected) intersect select unnest(members)));
+  end if;
+  if action = 'discard' then
+    if not dry_run then
+      perform discard_dead(selected);
+    end if;
+    return query select unnest(selected), 'discarded';
+    return;
+  end if;
+
+  if not dry_run then
+    perform _lock_jobs(
+      array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
+  end if;
+  members := _dead_tree_ids(selected, orphans => false);
+  -- As in redrive, a caller that names the jobs also gets those of a superseded tree.
+  if action = 'redrive' and filter ? 'ids' then
+    below_superseded := array(
+      select d.id
+      from unnest(_dead_tree_ids(selected, orphans => true)) u (id),
+        lateral (select x.id, x.parent_id from dead_job x where x.id = u.id offset 0) d
+      where case when d.parent_id is not null then _is_superseded(_linked_parent(d.id)) end);
+    members := array(
+      select unnest(members) union select unnest(_dead_tree_ids(below_superseded, orphans => true))
+      order by 1);
+  end if;
+  return query
+  select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
+  members := _without_obstacles(members, case action when 'replay' then selected
+    else array(select d.id from dead_job d where d.id = any (members)) end);
+  for outcome, rejected in
+    select x.obstacle, array_agg(x.id)
+    from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x
+    where x.obstacle is not null
+    group by 1
+    order by 1
+  loop
+    rejected := array(
+      select unnest(_dead_tree_ids(rejected, orphans => true)) intersect select unnest(members));
+    members := array(select unnest(members) except select unnest(rejected) order by 1);
+    return query select unnest(rejected), outcome;
+  end loop;
+  if dry_run then
+    perform _warn_of_repeated_work(_member_jobs(members));
+  else
+    members := _lock_dead_members(members);
+    perform _redrive_jobs(members, dry_run => false);
+  end if;
+  return query
+  select unnest(members), case action when 'replay' then 'replayed' else 'redriven' end;
 end
 $$;
 
@@ -1051,7 +1301,7 @@ begin
       when j.keep_done < '0' then 'keep_done'
       when not isfinite(j.enqueued_at) then 'enqueued_at'
       when octet_length(j.group_key) > 1000 then 'group_key'
-      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.on_dead not in ('run', 'cancel', 'hold', 'declared') then 'on_dead'
       when j.parent_id = j.id then 'parent_id'
       when type <> 'job' then null
       when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
@@ -1693,6 +1943,14 @@ comment on function _clear_unfinished_maintenance is 'Private: makes _maintenanc
 
 comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
 
+create or replace function _cost_of_review()
+returns integer
+language sql
+immutable
+return 10;
+
+comment on function _cost_of_review is 'Private: the rows that maintenance charges for each call of _review_cancelled_job.';
+
 create or replace function _count_and_hold_groups(
   target queue,
   states group_state[],
@@ -1888,6 +2146,75 @@ begin
 end
 $$;
 
+create or replace function _defer_reviews(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  if ids = '{}' then
+    return;
+  end if;
+  with deferred as (
+    insert into passed_over (queue_id, job_id)
+    select d.queue_id, u.id
+    from unnest(ids) u (id), lateral (select x.queue_id from done_job x where x.id = u.id limit 1) d
+    returning queue_id
+  )
+  select array_agg(distinct d.queue_id) into queue_ids from deferred d;
+  perform _notify_if_idle(q.id) from unnest(queue_ids) q (id);
+end
+$$;
+
+comment on function _defer_reviews is 'Private: makes the maintenance of their queues call _review_cancelled_job for these jobs.';
+
+create or replace function _delete_dead_jobs(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed constant record := _budget_left('dead');
+  bytes bigint;
+begin
+  if coalesce(cardinality(ids), 0) = 0 then
+    return 0::bigint;
+  end if;
+  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
+  from (
+    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
+    from (
+      select x.id, x.dead_at,
+        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+      from dead_job x
+      where x.id = any (ids)
+      offset 0
+    ) d
+  ) u
+  where u.before < allowed.bytes;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  delete from dead_job d where d.id = any (ids);
+  perform _spend_budget('dead', cardinality(ids), bytes);
+  perform _delete_side_rows(ids);
+  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  return cardinality(ids)::bigint;
+end
+$$;
+
 create or replace function _delete_done_job(job_id bigint)
 returns boolean
 language plpgsql
@@ -1901,6 +2228,76 @@ as $$
 begin
   delete from done_job d where d.id = job_id;
   return found;
+end
+$$;
+
+create or replace function _delete_expired_history(part regclass, today date, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  allowed constant bigint := (_budget_left('history')).bytes;
+  address tid;
+  size bigint;
+  taken tid[] := array[]::tid[];
+  bytes bigint := 0::bigint;
+  days bigint;
+begin
+  for address, size in execute format($sql$
+    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
+      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
+      + coalesce(pg_column_size(last_error), 0)
+    from %s
+    where (keep_until at time zone 'UTC')::date < $1
+    order by (keep_until at time zone 'UTC')::date
+    limit $2$sql$, part) using today, n
+  loop
+    exit when bytes >= allowed;
+    taken := taken || address;
+    bytes := bytes + size;
+  end loop;
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < n then bytes else allowed end);
+  execute format($sql$
+    with deleted as (
+      delete from %s
+      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
+      returning keep_until
+    )
+    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
+  into days using today, taken;
+  return days;
+end
+$$;
+
+comment on function _delete_expired_history is 'Private: deletes up to n rows that expired before today from a history partition, and returns the number of days that they belonged to.';
+
+create or replace function _delete_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  while ids is not null loop
+    with deleted as (
+      delete from link l
+      where l.ctid = any (array(
+        select x.ctid from link x where x.job_id = any (ids) for update skip locked))
+      returning l.on_id, l.child, l.outcome
+    )
+    select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+    perform _defer_reviews(_cancelled_for(ids)) where ids is not null;
+  end loop;
 end
 $$;
 
@@ -2027,6 +2424,31 @@ begin
 end
 $$;
 
+create or replace function _died_of_expiry(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive lineage (parent_id, reason) as (
+      select d.parent_id, d.reason from dead_job d where d.id = job_id
+      union
+      select d.parent_id, d.reason
+      from lineage a, lateral (select * from dead_job x where x.id = a.parent_id offset 0) d
+      where a.reason = 'parent died'
+    )
+    select from lineage a where a.reason = 'expired');
+end
+$$;
+
+comment on function _died_of_expiry is 'Private: returns whether a dead job has expired, or has died with an ancestor that has.';
+
 create or replace function _drop_legacy_tables()
 returns void
 language plpgsql
@@ -2139,7 +2561,8 @@ begin
       due.max_attempts := frequent_attempts;
     end if;
     if target.keep_dead >= _longest_duration() then
-      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+      job_options := jsonb_build_object('keep_dead', _keep_unwanted())
+        || coalesce(job_options, '{}');
     end if;
   end if;
   select e.job_id, e.outcome into job_id, outcome
@@ -2185,7 +2608,8 @@ begin
   end loop;
   update job j
   set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
+    children = (select count(*) from link l where l.job_id = j.id and l.child),
+    on_dead = nullif(j.on_dead, 'declared')
   where j.id = any (locked)
     and not _is_parked(j.turn)
     and j.run_at < 'infinity'
@@ -2332,6 +2756,69 @@ end
 $$;
 
 comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  edge record;
+  failed_id bigint;
+  scanned integer := 0;
+begin
+  for edge in
+    -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
+    -- on_id to match the index link_of.
+    select l.on_id, l.child, l.outcome
+    from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
+    union all
+    (
+      select l.on_id, l.child, l.outcome
+      from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
+    )
+  loop
+    scanned := scanned + 1;
+    -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
+    -- link of an acked dependency has no outcome either, so look for the job.
+    if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
+      return query select case when edge.child then 'children' else 'dependency' end,
+        format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
+      return;
+    elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
+      -- The failure matters unless on_dead is run, which null means for a child.
+      failed_id := coalesce(failed_id, edge.on_id);
+    end if;
+  end loop;
+  if failed_id is not null then
+    return query select 'failed dependency',
+      format('job %s did not succeed, so %s (%s)', failed_id,
+        case
+          -- A job that is already held has the failed prerequisite in waits_for.
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          -- Mention a redrive only if the failed job is still stored or has a dead letter.
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
+        end,
+        split_part(_failure_of(job_id, failed_id), e'\n', 1)),
+      failed_id, null::timestamptz;
+  elsif scanned > 1000 then
+    -- The links that were not read may include an unmet prerequisite.
+    return query select 'unchecked',
+      'a claim must check the job''s children and dependencies, of which there are 1000 or more',
+      null::bigint, null::timestamptz;
+  end if;
+end
+$$;
 
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
@@ -2740,6 +3227,85 @@ return case
     || case when filter -> 'state' ?| '{done,cancelled}' then array['done_job'] end
 end;
 
+create or replace function _finish_jobs(
+  ended job[],
+  outcome text,
+  ids bigint[] default null,
+  results jsonb[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  items loose_end[];
+  linked boolean;
+  keeps_history boolean;
+  pending bigint[];
+  linked_ids bigint[];
+  ended_ids bigint[];
+  ended_results jsonb[];
+begin
+  -- Find out which stages the jobs need.
+  select
+    array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+      filter (where e.dedup_key is not null or e.awaited),
+    bool_or(num_nonnulls(e.linked, e.parent_id) > 0),
+    bool_or(e.keep_done is not null)
+  into items, linked, keeps_history
+  from unnest(ended) e;
+
+  -- Collect the outcomes for parents and dependents. A cancellation is always recorded, because an
+  -- uncommitted producer may depend on the job without having flagged it yet.
+  if linked or outcome = 'cancelled' or _has_pending_link_flags() then
+    pending := _pending_link_flags();
+    -- An acked job with new children does not end. It runs again after them.
+    if outcome = 'acked'
+      and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
+    then
+      ended := _requeue_parents(ended);
+    end if;
+    -- The items are collected again, without the requeued parents.
+    select
+      array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+        filter (where e.dedup_key is not null or e.awaited),
+      -- A dead letter that can be restored keeps its links.
+      array_agg(e.id) filter (where (e.linked or e.id = any (pending))
+        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
+          is not true),
+      array_agg(e.id order by e.id),
+      array_agg(results[width_bucket(e.id, ids)] order by e.id)
+    into items, linked_ids, ended_ids, ended_results
+    from unnest(ended) e;
+  end if;
+
+  -- Update the links, and release the dedup keys and group slots.
+  if num_nonnulls(items, ended_ids) > 0 then
+    perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
+  end if;
+
+  -- Write the history.
+  if not keeps_history then
+    return;
+  end if;
+  if outcome = 'cancelled' then
+    -- A restored job must not stay scheduled until the deadline of a wait.
+    ended := _undo_wait_times(ended, clock);
+  end if;
+  insert into done_job
+  select h.*
+  from unnest(ended) e
+  cross join _history_row(e, _finish_jobs.outcome, results[width_bucket(e.id, ids)], clock) h
+  where e.keep_done is not null;
+end
+$$;
+
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -2760,7 +3326,7 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
-      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- A running parent that a wait woke early keeps children = 0, which a retry needs.
       -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
@@ -2772,6 +3338,13 @@ declare
           order by l.job_id desc, -l.on_id desc
           limit 1
         ) l
+        offset 0)
+      -- A running parent that gains only a dependent stays evaluated, or it would run again.
+      and not exists (
+        select from job j
+        where j.id = u.id and case when j.children > 0 and j.lease_until is not null then (
+          select count(*) = j.children and count(l.outcome) = j.children
+          from link l where l.job_id = j.id and l.child) end
         offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
@@ -2943,6 +3516,28 @@ language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
 
+create or replace function _has_succeeded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return exists (
+    select from done_job d
+    where d.id = job_id and d.keep_until > clock and d.outcome = 'acked'
+      and _is_dead_letter(d.payload) is not true);
+end
+$$;
+
+comment on function _has_succeeded is 'Private: returns whether history shows that a job was acked.';
+
 create or replace function _held_groups(target queue, clock timestamptz)
 returns table (key text, job_id bigint, duration interval)
 language plpgsql
@@ -3001,8 +3596,7 @@ volatile
 set search_path from current
 as $$
 declare
-  swept_at constant timestamptz := (
-    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  swept_at constant timestamptz := _last_sweep_at();
   clock constant timestamptz := _now();
   -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
   yesterday constant date := (clock at time zone 'UTC')::date - 1;
@@ -3016,7 +3610,7 @@ begin
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
         yesterday, coalesce(swept_at::text, 'never')),
-      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+      format('Claims have not removed them. Start a worker with sweeps on. Or, under READ '
         'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
 end
@@ -3316,6 +3910,8 @@ begin
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
+  -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
+  perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
   restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if has_links and ended.restore_data ? 'cause' then
     suspended := restored.waits_for is not null;
@@ -3478,6 +4074,7 @@ as $$
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
       ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),
@@ -3731,6 +4328,33 @@ begin
 end
 $$;
 
+create or replace function _keep_unwanted()
+returns interval
+language sql
+immutable
+return interval '336 hours';
+
+comment on function _keep_unwanted is 'Private: returns how long a queue whose keep_dead is forever keeps a job that is not meant to run again, such as an expired one.';
+
+create or replace function _keep_without_cause(queue_id bigint)
+returns interval
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select case when q.keep_dead < _longest_duration() then q.keep_dead else _keep_unwanted() end
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
+end
+$$;
+
+comment on function _keep_without_cause is 'Private: returns how long a queue keeps a job that on_dead has cancelled, if no redrive can restore that job.';
+
 comment on function _keeps_position is 'Private: returns whether a replacement keeps the position of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
 
 create or replace function _kept_by_replacement(
@@ -3853,6 +4477,33 @@ $$;
 
 comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
 
+create or replace function _last_sweep_at()
+returns timestamptz
+language sql
+volatile
+set search_path from current
+as $$
+  select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s
+$$;
+
+comment on function _last_sweep_at is 'Private: returns when the last sweep was started or reserved, or null if none was.';
+
+create or replace function _letter_options(payload jsonb)
+returns jsonb
+language sql
+stable
+return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
+  jsonb_strip_nulls(jsonb_build_object(
+    'expires_in', case when payload #> '{restore_data,own}' ? 'expires_in'
+      then payload #>> '{restore_data,expires_in}' end,
+    'on_dead', nullif(payload #>> '{restore_data,on_dead}', 'declared'),
+    'keep_done', payload #>> '{options,keep_done}',
+    'keep_dead', payload #>> '{options,keep_dead}',
+    'max_run_time', payload #>> '{options,max_run_time}',
+    'on_failure', case when jsonb_typeof(payload #> '{options,on_failure,queue}') = 'string'
+      then payload #> '{options,on_failure}' end))
+end;
+
 create or replace function _link_committed()
 returns trigger
 language plpgsql
@@ -3870,6 +4521,65 @@ begin
     perform _cancel_if_queued(new.on_id);
   end if;
   return null;
+end
+$$;
+
+create or replace function _link_new_jobs(
+  ids bigint[],
+  parent_id bigint,
+  depends_on bigint[],
+  on_dead text,
+  replaced job default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if replaced.linked then
+    delete from link l where l.job_id = replaced.id;
+  end if;
+  if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
+    raise exception 'a job that is replaced cannot become a child'
+      using errcode = 'JQ004',
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id)),
+        hint = 'Its existing dependents could form a cycle. Cancel the job first.';
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
+    update job j
+    set linked = replaced.linked,
+      children = case when replaced.linked then 0 end,
+      parent_id = replaced.parent_id,
+      tree_id = replaced.tree_id,
+      on_dead = _link_new_jobs.on_dead
+    where j.id = any (ids);
+  end if;
+  if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    perform _attach_children(ids, _link_new_jobs.parent_id);
+    -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
+    update job j
+    set on_dead = 'declared'
+    where j.id = _link_new_jobs.parent_id and j.on_dead is null
+      and (j.token = 0 or _tree_node() <> 'tree');
+  end if;
+  if cardinality(depends_on) > 0 then
+    -- A producer that repeats its calls gets a done job for that job's external id. The test for a
+    -- live job spares most dependencies the search of history.
+    depends_on := array(
+      select u.id from unnest(depends_on) u (id)
+      where case when exists (select from job j where j.id = u.id offset 0) then true
+        else not _has_succeeded(u.id) end);
+  end if;
+  if cardinality(depends_on) > 0 then
+    perform _add_dependencies(ids, depends_on);
+  end if;
 end
 $$;
 
@@ -4085,6 +4795,25 @@ language sql
 stable
 return _next_maintenance_at(queue_id) < 0;
 
+create or replace function _mark_evaluated(job_id bigint, n bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job j
+  set children = n, turn = case when j.group_key is not null then j.turn end
+  where j.id = job_id and j.children is distinct from n;
+end
+$$;
+
+comment on function _mark_evaluated is 'Private: records that the run of a job has seen all its n children end, so that its ack is final.';
+
 create or replace function _max_crashes_error(job_id bigint)
 returns text
 language plpgsql
@@ -4130,6 +4859,19 @@ return coalesce(own_max_delay, case
   when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
     and not _has_given_retry_limit(settings.version)
   then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+
+create or replace function _member_jobs(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id));
+end
+$$;
+
+comment on function _member_jobs is 'Private: returns the ids under which these dead jobs and dead letters have their links.';
 
 create or replace function _missing_schedules(clock timestamptz)
 returns table (name text, application text, refused_at timestamptz)
@@ -4212,6 +4954,152 @@ end
 $$;
 
 comment on function _move_recovery_cursor is 'Private: records the position from which the next sweep of a lane searches for jobs to recover. With a null position, that sweep starts at the tail.';
+
+create or replace function _move_to_dead(
+  ids bigint[],
+  reason text,
+  errors text[],
+  dlq_ids bigint[]
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  subtree constant bigint[] := _subtree_ids(ids);
+  gone bigint[];
+  versions bigint[];
+  last_errors text[];
+  to_schedule bigint[];
+  hooked job[];
+  letter_ids bigint[];
+  old_ids bigint[];
+  items loose_end[];
+begin
+  -- The start of an attempt is calculated from its lease, which a dead job does not keep.
+  perform _record_start(j.id, j.token, s.started_at)
+  from job j, _attempt_start(j) s
+  where j.id = any (ids) and j.lease_until is not null;
+  -- With these reasons, the job's own worker has ended it, or it is not running.
+  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+
+  -- Delete each job, and insert either its dead letter or its row of dead_job.
+  with removed as (
+    delete from job j where j.id = any (ids)
+    returning j.*, j as whole,
+      coalesce(left(errors[width_bucket(j.id, (select ids))], 8192), j.last_error) as error,
+      (
+        select q.dead_letter_queue_id
+        from queue q
+        where q.id = _queue_of(j.lane_id)
+          and q.current
+          and q.dead_letter_queue_id = any (dlq_ids)
+          -- drop_queue rejects a dead-letter queue that is in use. If it is missing nevertheless,
+          -- the job goes to dead_job.
+          and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+      ) as dlq_id,
+      j.group_key is not null and exists (
+        select from queue q
+        where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+        offset 0
+      ) as blocks
+  ), letters as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
+    )
+    select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
+      case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
+      _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
+    from removed r
+    cross join lateral (
+      select v.version, v.expires_in, v.keep_done, _policy_serializes(v.policy) as grouped
+      from queue v where v.id = r.dlq_id and v.current offset 0
+    ) q
+    returning id, (payload -> 'job_id')::bigint as old_id
+  ), dead_rows as (
+    insert into dead_job (
+      id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
+      expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
+      progress, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
+    )
+    select
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      -- A future run time can be the deadline of a wait, which must not outlast the job.
+      case when coalesce(r.resume_at, r.run_at) > clock
+        then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
+        else coalesce(r.resume_at, r.run_at) end,
+      r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
+      r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
+      r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
+      r.error, clock, r.blocks
+    from removed r
+    where r.dlq_id is null
+  )
+  select
+    array_agg(r.id order by r.id),
+    array_agg(r.settings),
+    array_agg(r.error order by r.id),
+    -- redrives is also the flag for side rows; see _has_side_rows.
+    array_agg(r.id) filter (where r.dlq_id is null
+      and (r.redrives is not null or _move_to_dead.reason in ('expired', 'parent died'))),
+    array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
+    array_agg(_cleanup_item(
+        r.id, r.lane_id, r.dedup_key,
+        -- A dead job that blocks its group must not unpark the next job.
+        case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
+      filter (where r.dedup_key is not null or r.awaited),
+    array(select l.id from letters l order by l.id),
+    array(select l.old_id from letters l order by l.id)
+  into gone, versions, last_errors, to_schedule, hooked, items, letter_ids, old_ids
+  from removed r;
+
+  -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
+  -- deletes itself.
+  if hooked is not null and reason <> 'queue dropped' then
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
+    from unnest(hooked) h;
+  end if;
+
+  -- Count the deaths, and schedule the deletions that the queue's keep_dead does not decide.
+  perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
+  from unnest(versions) v (version)
+  group by v.version;
+  if to_schedule is not null then
+    perform _schedule_dead_purges(to_schedule);
+  end if;
+
+  -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
+  for i in 1..cardinality(letter_ids) loop
+    perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
+    perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
+  end loop;
+
+  -- Report to parents and dependents, and release keys and slots. The links stay for a redrive.
+  perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
+  if letter_ids <> '{}' then
+    perform _keep_links_for_replay(letter_ids, old_ids);
+  end if;
+
+  -- Dead-letter the descendants. One that is locked may still finish; otherwise _repair_job_links
+  -- dead-letters it.
+  if cardinality(subtree) > cardinality(gone) then
+    perform _dead_letter_jobs(array(
+      select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
+    ), 'parent died');
+  end if;
+  return coalesce(cardinality(gone), 0)::bigint;
+end
+$$;
 
 create or replace function _new_write_limit()
 returns bigint
@@ -4339,6 +5227,86 @@ begin
 end
 $$;
 
+create or replace function _obtain_external_id(
+  queue_id bigint,
+  external_id text,
+  depends_on bigint[] default null
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  existing record;
+  pending bigint[];
+begin
+  loop
+    select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
+    into existing
+    from (
+      select x.job_id,
+        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
+      from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+      offset 0
+    ) h (job_id, holder);
+    if not found then
+      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
+      on conflict do nothing;
+      exit when found;
+    else
+      if pending is null then
+        pending := _pending_cancellations(existing.holder);
+        if pending is not null then
+          begin
+            perform from job j where j.id = any (pending) order by j.id for update;
+            -- Each call cancels those jobs whose prerequisites have ended.
+            perform _apply_on_dead(pending) from unnest(pending);
+            if not _yields_external_ids(existing.holder, depends_on) then
+              raise exception 'the job keeps its external id' using errcode = 'JQ004';
+            end if;
+          exception when sqlstate 'JQ004' then
+            null; -- A redrive can still save the job, so only a new job justifies cancelling it.
+          end;
+          continue;
+        end if;
+      end if;
+      exit when existing.job_id = _no_job()
+        or existing.holder is not null and existing.yields is not true;
+      if existing.yields then
+        continue when not _supersede(existing.holder);
+      end if;
+      -- `is not distinct from` keeps the planner from using the index on job_id.
+      perform from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+        and x.job_id is not distinct from existing.job_id
+      for update;
+      continue when not found;
+      delete from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
+    end if;
+  end loop;
+  if not existing.yields then
+    raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s', existing.holder),
+        hint = 'Redrive the failed job, which restores this one. To start again, first remove the '
+          'failed job with discard_dead, and this one with discard_done if history keeps it.';
+  elsif depends_on is not null or pending is not null then
+    perform _warn_of_failed_dependency(u.id)
+    from unnest(coalesce(pending, array[existing.holder])) u (id);
+  end if;
+  return existing.holder;
+end
+$$;
+
 create or replace function _own_objects()
 returns table (kind text, name text)
 language plpgsql
@@ -4357,6 +5325,9 @@ begin
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
+    '_cancelled_for(bigint[])',
+    '_cause_has_returned(bigint)',
+    '_cause_kept_until(bigint)',
     '_check_period(text,interval)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
@@ -4366,9 +5337,13 @@ begin
     '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
+    '_cost_of_review()',
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
     '_death_findings()',
+    '_defer_reviews(bigint[])',
+    '_delete_expired_history(regclass,date,integer)',
+    '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
     '_early_objects()',
     '_ended_by_lease(text)',
@@ -4384,6 +5359,7 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_succeeded(bigint)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
@@ -4400,16 +5376,21 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_keep_unwanted()',
+    '_keep_without_cause(bigint)',
     '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
+    '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
     '_maintenance_is_pausing(bigint)',
+    '_mark_evaluated(bigint,bigint)',
     '_max_maintenance_pause()',
     '_mean_failed_seconds(task_minute)',
+    '_member_jobs(bigint[])',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
@@ -4436,6 +5417,13 @@ begin
     '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_restore_cancelled_job(done_job)',
+    '_restore_dependents(bigint[])',
+    '_restore_obstacle(done_job,bigint[])',
+    '_review_cancelled_job(bigint)',
+    '_review_cancelled_jobs(bigint[],integer)',
+    '_review_dependents(bigint[])',
+    '_review_within_budget(bigint[])',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
@@ -4456,8 +5444,11 @@ begin
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
+    '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
+    '_try_history_lock()',
     '_undo_crash(crash_count)',
+    '_until_cause_ends()',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -4467,6 +5458,7 @@ begin
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
@@ -4831,7 +5823,8 @@ begin
   for i in 1..100 loop
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
-        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+        (k.is_live or k.outcome <> 'acked')
+          and coalesce(j.on_dead in ('cancel', 'declared'), not k.child)
           and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member
@@ -4892,6 +5885,59 @@ end
 $$;
 
 comment on function _predecessor_of is 'Private: returns the live job with the same dedup key for which a job waits, or null.';
+
+create or replace function _purge_by_own_retention(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  is_forever constant boolean := (
+    select q.keep_dead >= _longest_duration()
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
+  ids bigint[];
+  outdated tid[];
+begin
+  select array_agg(u.job_id) filter (where u.applies),
+    array_agg(u.ctid) filter (where not u.applies)
+  into ids, outdated
+  from (
+    select p.ctid, p.job_id, exists (
+      select from dead_job d
+      where d.id = p.job_id and coalesce(d.redrives, 0) = p.redrives
+        and (is_forever or _own_keep_dead(d.id, d.redrives) is not null)
+      offset 0) as applies
+    from dead_purge p
+    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
+    order by p.purge_at
+    limit n
+    for update skip locked
+  ) u;
+  if outdated is not null then
+    delete from dead_purge p where p.ctid = any (outdated);
+    perform _spend_budget('dead', cardinality(outdated));
+  end if;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  -- The job may have been redriven and have died again since the statement above.
+  return _delete_dead_jobs(array(
+    select d.id
+    from dead_job d
+    where d.id = any (ids)
+      and not d.blocks
+      and clock - d.dead_at > coalesce(_own_keep_dead(d.id, d.redrives), _keep_unwanted())
+    for update skip locked));
+end
+$$;
+
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue whose row of dead_purge is due, and returns their number.';
 
 create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
 returns bigint
@@ -4998,6 +6044,108 @@ end
 $$;
 
 comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
+
+create or replace function _read_dead_letter(letter_id bigint)
+returns dead_job
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  letter constant jsonb := (select j.payload from job j where j.id = letter_id);
+  origin queue;
+  saved record;
+  had record;
+  matching queue;
+  dead dead_job;
+  detail text;
+  hint text;
+begin
+  origin := _find_queue(letter ->> 'queue');
+  if letter ? 'options' then
+    origin := _apply_job_options(origin, letter -> 'options');
+  end if;
+  select * into saved
+  from jsonb_to_record(letter -> 'restore_data') r (
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
+  dead.payload := letter -> 'payload';
+  dead.headers := nullif(letter -> 'headers', 'null');
+  dead.priority := coalesce(saved.priority, 0);
+  perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
+  perform _check_run_options(
+    saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
+    saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
+  perform _check_choice('on_dead', nullif(saved.on_dead, 'declared'), '{run,cancel,hold}');
+
+  if letter ? 'restore_data' then
+    had := _letter_settings(letter, origin);
+    select v.* into matching
+    from (
+      select * from queue q where q.id = origin.id order by q.current desc, q.version desc offset 0
+    ) v
+    where _job_settings(v, had.own) = had.applied
+    limit 1;
+    -- An own value is stored even if it equals the queue's.
+    matching := jsonb_populate_record(matching, (
+      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+  end if;
+  if matching.id is not null then
+    origin := matching;
+  elsif letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+    -- A job has no value of its own for "never", so it needs a version without an expiry.
+    select q.* into origin
+    from (select * from queue v where v.id = origin.id offset 0) q
+    order by q.expires_in is null desc, q.version desc
+    limit 1;
+  end if;
+  dead.id := _replayed_id(letter_id);
+  -- A higher epoch is that of another installation, from which the dead letter was imported.
+  dead.token := case
+    when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)
+    then _set_started(saved.token, false) else 0 end;
+  dead.queue_id := origin.id;
+  dead.settings := origin.version;
+  dead.group_key := coalesce(
+    letter ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+  dead.error := left(letter ->> 'error', 8192);
+  dead.enqueued_at := coalesce(saved.enqueued_at, _now());
+  dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
+  dead.on_dead := saved.on_dead;
+  dead.keep_done := case when letter ? 'restore_data'
+    then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
+    else origin.keep_done end;
+  dead.expires_in := nullif(_fixed_interval(saved.expires_in), origin.expires_in);
+  dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
+  dead.visibility_timeout :=
+    nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);
+  dead.retry_backoff := nullif(saved.retry_backoff, origin.retry_backoff);
+  dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
+  dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
+  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
+    _max_retry_delay(dead.retry_delay, null, origin));
+  dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
+  return dead;
+exception
+  when invalid_parameter_value or sqlstate 'JQ000' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  when data_exception then
+    raise exception 'restore_data has an invalid value'
+      using errcode = '22023', detail = format('letter %s', letter_id);
+end
+$$;
 
 create or replace function _recent_death_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -5253,8 +6401,7 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(ids));
     return;
   end if;
 
@@ -5292,6 +6439,52 @@ begin
   perform _notify_job_queues(ids);
   perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
   from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
+create or replace function _redrive_with_dependents(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  member_jobs constant bigint[] := _member_jobs(members);
+  changed bigint[];
+  returned bigint[];
+begin
+  for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
+    if outcome in ('redriven', 'replayed') then
+      changed := array_append(changed, job_id);
+    end if;
+    return next;
+  end loop;
+  returned := array(
+    select coalesce(m.member_job, c.id)
+    from unnest(changed) c (id)
+    left join unnest(members, member_jobs) m (id, member_job) using (id));
+
+  if dry_run then
+    return query
+    select u.id, coalesce(_restore_obstacle(d.ended, returned), 'restored')
+    from unnest(_cancelled_dependents(returned, _unpark_batch())) u (id),
+      lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+  else
+    return query
+    select r.job_id, max(r.outcome) filter (where r.outcome not in ('shortened', 'unchanged'))
+    from _review_dependents(returned) r
+    group by r.job_id;
+  end if;
 end
 $$;
 
@@ -5508,6 +6701,132 @@ begin
 end
 $$;
 
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tombstones constant bigint[] := array(
+    select l.on_id from link l where l.job_id = _tombstone()
+    order by l.job_id, -l.on_id limit n);
+  -- Ids can begin anywhere and have wide gaps, so the start is a row at a random address.
+  page constant bigint :=
+    floor(random() * pg_relation_size('link') / current_setting('block_size')::integer)::bigint;
+  address constant tid := format('(%s,%s)', page, ceil(random() * 100)::integer)::tid;
+  start constant bigint := (
+    select greatest(l.job_id - 1, 0) from link l
+    where l.ctid >= address and l.ctid < format('(%s,0)', page + 10)::tid
+    limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  -- A tombstone is needed only while a transaction that used depends_on is open.
+  if cardinality(tombstones) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
+  end if;
+
+  -- Check the oldest links, and others from a random position so that all are checked in time.
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  -- A child outlives its parent if it was locked when the parent died. The search adds about 10 * n
+  -- jobs that died in the last day, the latest of each queue.
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+  -- Links can outlast their job, such as a cancelled one whose history has expired.
+  if gone is not null then
+    -- A separate statement, so that most sweeps take no lock on history.
+    perform _delete_links(array(
+      select g.id
+      from unnest(gone) g (id)
+      where not exists (select from _stored_job(g.id, clock) s where s.state <> 'acked' offset 0)
+        and not exists (
+          select from link l
+          where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+          offset 0)));
+    -- As a safeguard, review some jobs that are kept for a cause that has returned or is deleted. A
+    -- deletion does not see a concurrent cancellation, and drop_queue deletes deferred reviews.
+    perform _defer_reviews(array(
+      select g.id
+      from unnest(gone[1:100]) g (id)
+      where case when exists (
+          select from done_job d
+          where d.id = g.id and d.keep_until = _until_cause_ends() offset 0)
+        then _cause_kept_until(g.id) is distinct from _until_cause_ends() end
+        and g.id not in (select p.job_id from passed_over p where p.job_id is not null)));
+  end if;
+  -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
+  if awaited is not null then
+    awaited := array(
+      select a.id from unnest(awaited) a (id)
+      where a.id not in (select p.job_id from passed_over p where p.job_id is not null));
+    perform _unpark_dependents(awaited);
+  end if;
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
+end
+$$;
+
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
 language plpgsql
@@ -5582,6 +6901,48 @@ begin
   return replaced.id;
 end
 $$;
+
+create or replace function _requeue_parents(acked job[])
+returns job[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents constant bigint[] := array(
+    select a.id
+    from unnest(acked) a
+    -- job.children counts the children that had ended before the run, or before its last wait for
+    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
+    where (
+      select count(*) > coalesce(a.children, 0) or bool_or(l.outcome is null)
+      from link l where l.job_id = a.id and l.child));
+  acked_job job;
+  ended job[] := array[]::job[];
+  again job[] := array[]::job[];
+begin
+  if cardinality(parents) = 0 then
+    return acked;
+  end if;
+  foreach acked_job in array acked loop
+    if acked_job.id <> all (parents) then
+      ended := ended || acked_job;
+      continue;
+    end if;
+    acked_job.last_error := null;
+    acked_job.attempt := 0;
+    again := again || acked_job;
+  end loop;
+  perform _reinsert_parents(again);
+  return ended;
+end
+$$;
+
+comment on function _requeue_parents is 'Private: reinserts acked jobs that have new children, and returns the other jobs.';
 
 create or replace function _requeue_swept_jobs(
   lane_id bigint,
@@ -5722,8 +7083,8 @@ declare
     "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
-    "keep_done": null,
-    "keep_dead": "336 hours",
+    "keep_done": "48 hours",
+    "keep_dead": "9007199254740 ms",
     "dead_letter_queue": null,
     "policy": "standard",
     "max_running": null,
@@ -5800,6 +7161,148 @@ begin
   outcome := 'inserted';
 end
 $$;
+
+create or replace function _restore_cancelled_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  job_id constant bigint := ended.id;
+  target queue;
+begin
+  if _is_superseded(job_id) then
+    return 'duplicate';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
+
+comment on function _restore_cancelled_job is 'Private: moves a cancelled job from history to its queue. Returns restored, suspended or duplicate.';
+
+create or replace function _restore_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  obstacles constant text[] := array(
+    select distinct format('job %s: %s', r.job_id, r.outcome)
+    from _review_dependents(ids) r
+    -- A new tree does the work of a superseded job.
+    where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+    order by 1);
+begin
+  if obstacles <> '{}' then
+    raise warning 'the redrive cannot restore every job that on_dead has cancelled'
+      using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
+  end if;
+end
+$$;
+
+comment on function _restore_dependents is 'Private: calls _review_dependents for a redrive whose result omits the dependents.';
+
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  update link l
+  set outcome = null, error = null
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  update job j
+  set waits_for = coalesce((
+    select l.on_id from link l
+    where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
+      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+    limit 1), j.waits_for)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
+      and x.waits_for = any (ids)
+      and _is_parked(x.turn) is not true
+      and x.on_dead is distinct from 'hold'
+    for no key update skip locked));
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    continue when _rejoin_absent_parent(children, parent);
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
+end
+$$;
+
+create or replace function _restore_obstacle(ended done_job, redriven bigint[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case
+    when not exists (select from queue q where q.id = ended.queue_id and q.current)
+      then 'queue dropped'
+    when ended.parent_id is not null and _linked_parent(ended.id) is null
+      or ended.parent_id <> all (redriven)
+        and exists (select from dead_job p where p.id = ended.parent_id)
+      then 'parent ended'
+    when _is_superseded(ended.id) then 'duplicate'
+  end;
+end
+$$;
+
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
 
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -5894,6 +7397,144 @@ end
 $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+
+create or replace function _review_cancelled_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  ended done_job;
+  outcome text;
+begin
+  select * into ended from done_job d
+  where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+  for update skip locked;
+  if not found then
+    return (
+      select 'locked' from done_job d
+      where d.id = job_id and d.keep_until > clock and d.restore_data ? 'cause'
+      limit 1);
+  end if;
+
+  if _cause_has_returned(job_id) then
+    -- The lock keeps the parent from ending after the test for obstacles.
+    perform from job j where j.id = ended.parent_id for key share skip locked;
+    if not found and exists (select from job j where j.id = ended.parent_id) then
+      return 'locked';
+    end if;
+    -- Two redrives of different prerequisites would deadlock if they waited for these links.
+    if exists (
+      select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+      except
+      select * from (
+        select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+        for share skip locked) x)
+    then
+      return 'locked';
+    end if;
+    outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome in ('restored', 'suspended') then
+      return 'restored';
+    end if;
+  end if;
+
+  if ended.keep_until <> _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
+    _cause_kept_until(job_id),
+    -- The obstacle may pass, and the job can then be restored by hand.
+    case when outcome is not null then clock + _keep_without_cause(ended.queue_id) end);
+  if ended.keep_until = _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  -- An update would move the row to another partition, which fails a caller that waits for it.
+  perform _delete_done_job(job_id);
+  if ended.keep_until > clock then
+    insert into done_job values (ended.*);
+  else
+    perform _delete_side_rows(array[job_id]);
+    perform _record_discarded_jobs(array[job_id]);
+  end if;
+  return coalesce(outcome, 'shortened');
+end
+$$;
+
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if a failed child or dependency has returned, and ends its retention if they are all deleted.';
+
+create or replace function _review_cancelled_jobs(ids bigint[], n integer)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed bigint[];
+  deferred bigint[] := '{}'::bigint[];
+begin
+  while ids <> '{}' loop
+    changed := '{}'::bigint[];
+    deferred := deferred || ids[n + 1:];
+    foreach job_id in array ids[1:n] loop
+      n := n - 1;
+      outcome := _review_cancelled_job(job_id);
+      if outcome = 'locked' then
+        deferred := deferred || job_id;
+      elsif outcome is not null then
+        changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        return next;
+      end if;
+    end loop;
+    ids := _cancelled_for(changed);
+  end loop;
+  perform _defer_reviews(deferred);
+end
+$$;
+
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
+
+create or replace function _review_dependents(ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return query
+  select * from _review_cancelled_jobs(_cancelled_for(ids), _unpark_batch() + cardinality(ids));
+end
+$$;
+
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.';
+
+create or replace function _review_within_budget(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  -- The budget of a large sweep is meant for cheaper rows.
+  allowed constant integer := least((_budget_left('dependents')).n, _unpark_batch());
+begin
+  perform _spend_budget('dependents', count(*) * _cost_of_review())
+  from _review_cancelled_jobs(ids, (allowed + _cost_of_review() - 1) / _cost_of_review());
+exception when lock_not_available then
+  perform _defer_reviews(ids);
+end
+$$;
+
+comment on function _review_within_budget is 'Private: calls _review_cancelled_jobs for maintenance.';
 
 create or replace function _run_claim(
   queue text,
@@ -6719,6 +8360,37 @@ begin
 end
 $$;
 
+create or replace function _schedule_dead_purges(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into dead_purge (job_id, redrives, queue_id, purge_at)
+  select d.id, d.redrives, d.queue_id, d.dead_at + d.keep_dead
+  from (
+    select x.id, coalesce(x.redrives, 0) as redrives, x.queue_id, x.dead_at, x.blocks,
+      coalesce(_own_keep_dead(x.id, x.redrives), case
+        when x.reason = 'expired' or x.reason = 'parent died' and _died_of_expiry(x.id)
+        then _keep_unwanted() end) as keep_dead
+    from dead_job x
+    where x.id = any (ids)
+    offset 0
+  ) d
+  where d.keep_dead < _longest_duration()
+    and not d.blocks
+    and not exists (
+      select from dead_purge p where (p.job_id, p.redrives) = (d.id, d.redrives) offset 0);
+end
+$$;
+
+comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead, or have expired, are deleted.';
+
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -7336,6 +9008,59 @@ $$;
 
 comment on function _starts_with_blocked_groups is 'Private: returns whether a queue has 1,000 due jobs, and most of the first 1,000 belong to groups without a free slot.';
 
+create or replace function _supersede(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members bigint[];
+  staying_dead bigint[];
+  live_id bigint;
+begin
+  -- A job that was cancelled under release 0001 has no restore_data.
+  update done_job d set restore_data = coalesce(d.restore_data, '{}') || '{"resubmitted": true}'
+  where d.id = _supersede.job_id and d.outcome <> 'acked';
+  if not found then
+    return false;
+  end if;
+  members := array(
+    with recursive tree (id) as (
+      select _supersede.job_id
+      union
+      select l.on_id
+      from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
+    )
+    select t.id from tree t);
+  -- A later redrive waits for these locks and then sees the mark. Waiting for an earlier redrive
+  -- could deadlock, because the caller may have locked the parent, which a redrive locks next.
+  staying_dead := array(
+    select d.id from dead_job d where d.id = any (members) for key share skip locked);
+  select min(u.id) into live_id
+  from (
+    select j.id from job j where j.id = any (members)
+    union
+    select d.id from dead_job d where d.id = any (members)
+    except
+    select unnest(staying_dead)
+  ) u;
+  if live_id is not null then
+    raise warning 'the new job supersedes a tree that can still run, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = format('job %s is a descendant of job %s', live_id, job_id),
+        hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
+  end if;
+  return true;
+end
+$$;
+
+comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has been restored or has left history.';
+
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -7365,14 +9090,15 @@ begin
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
 
-  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
-  -- passes all deleted rows that a held snapshot can see.
+  -- Side rows and expired history are not indexed by queue. A session checks them only once a
+  -- minute, because the scan passes all deleted rows that a held snapshot can see.
   if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
     perform _spend_budget('shared', max_side_rows);
-    if _sweep_side_rows(max_side_rows) then
+    -- Unlike OR, the array runs both tasks.
+    if true = any (array[_sweep_side_rows(max_side_rows), _trim_unswept_history(clock)]) then
       return true;
     end if;
     perform _record_side_row_sweep(clock);
@@ -7406,7 +9132,7 @@ declare
   removed bigint := 0::bigint;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
-  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+  if not _try_history_lock() then
     return removed;
   end if;
   for part in
@@ -7418,7 +9144,7 @@ begin
       if upper(days) <= today then
         expired := expired || part;
       elsif lower(days) < today then
-        removed := removed + _delete_history(part, today);
+        removed := removed + _delete_expired_history(part, today, 100000);
       end if;
     exception when lock_not_available then
       null;
@@ -7717,6 +9443,54 @@ begin
 end
 $$;
 
+create or replace function _trim_unswept_history(clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  today constant date := (clock at time zone 'UTC')::date;
+  -- In a new installation, the day begins with the first queue.
+  swept_at constant timestamptz := coalesce(
+    _last_sweep_at(), (select q.created_at from queue q order by q.version limit 1));
+  part regclass;
+begin
+  -- A sweep in the distant future means that the clock was set back.
+  if swept_at between clock - interval '24 hours' and clock + interval '24 hours' then
+    return false;
+  end if;
+  while (_budget_left('history')).n > 0 loop
+    select d.tableoid::regclass into part
+    from done_job_expiring d
+    where (d.keep_until at time zone 'UTC')::date < today
+    limit 1;
+    if not found or not _try_history_lock() then
+      return false;
+    end if;
+    perform _delete_expired_history(part, today, (_budget_left('history')).n);
+  end loop;
+  return true;
+end
+$$;
+
+comment on function _trim_unswept_history is 'Private: if no sweep has started for a day, deletes one batch of the history that expired before today (UTC). Returns whether more may be due.';
+
+create or replace function _try_history_lock()
+returns boolean
+language sql
+volatile
+set search_path from current
+as $$
+  select pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31)
+$$;
+
+comment on function _try_history_lock is 'Private: returns whether this transaction is the one that may remove expired history.';
+
 create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
@@ -7764,6 +9538,67 @@ end
 $$;
 
 comment on function _undo_crash is 'Private: gives a job the state that it would have if its latest expired lease had been exempt when it was recovered. `crash` is the row that counts that lease.';
+
+create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed integer := least(n, (_budget_left('dependents')).n);
+  batch record;
+  links bigint;
+  dependents bigint[];
+  any_waiting boolean;
+  unparked bigint;
+  cost bigint;
+  to_review bigint[];
+  processed bigint := 0::bigint;
+begin
+  for batch in
+    select p.ctid, p.job_id, p.group_key::bigint as first_id
+    from passed_over p
+    where p.queue_id = _unpark_deferred_dependents.queue_id and p.job_id is not null
+    order by 2, 3
+    limit allowed
+    for update skip locked
+  loop
+    delete from passed_over p where p.ctid = batch.ctid;
+    select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
+      bool_or(j.is_own and j.is_waiting)
+    into links, dependents, any_waiting
+    from (
+      select l.job_id from link l
+      where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
+      order by l.on_id, l.job_id
+      limit case when batch.first_id is not null then _unpark_batch() end
+    ) w
+    left join lateral (
+      select _queue_of(x.lane_id) = queue_id, x.waits_for = batch.job_id
+      from job x where x.id = w.job_id
+      offset 0
+    ) j (is_own, is_waiting) on true;
+    unparked := _unpark_waiting_jobs(dependents, array[batch.job_id], allowed);
+    -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
+    cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
+    perform _spend_budget('dependents', cost);
+    if batch.first_id is null then
+      to_review := to_review || batch.job_id;
+      cost := cost + _cost_of_review();
+    end if;
+    processed := processed + 1;
+    allowed := allowed - cost::integer;
+    exit when allowed <= 0;
+  end loop;
+  perform _review_within_budget(to_review) where to_review is not null;
+  return processed;
+end
+$$;
 
 create or replace function _unpark_waiting_jobs(waiting bigint[], ended bigint[], n integer)
 returns bigint
@@ -7828,6 +9663,14 @@ begin
   return cardinality(ids)::bigint;
 end
 $$;
+
+create or replace function _until_cause_ends()
+returns timestamptz
+language sql
+immutable
+return timestamptz '9999-01-01 00:00+00';
+
+comment on function _until_cause_ends is 'Private: returns the keep_until of a cancelled job that stays as long as a dead job.';
 
 create or replace function _waits_for_job(job_id bigint, other_id bigint)
 returns boolean
@@ -7949,6 +9792,60 @@ volatile
 return greatest(0, write_limit - _job_writes());
 
 comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
+
+create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  by_on_dead boolean;
+begin
+  if job_id is null or exists (select from job j where j.id = job_id) then
+    return null;
+  end if;
+  -- `= 'cancelled'` would let the planner scan the index of irregular jobs.
+  select d.restore_data ? 'cause' into by_on_dead
+  from done_job d where d.id = job_id and d.outcome <> 'acked';
+  if not found then
+    return null;
+  elsif by_on_dead is not true then
+    return true;
+  end if;
+  return not exists (
+      select from unnest(depends_on) u (id)
+      where not exists (
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0)
+        and not _has_succeeded(u.id))
+    and not exists (
+      select
+      from link l, lateral (
+        select _external_id_holder(x.queue_id, x.external_id) as holder
+        from job_external_id x
+        where x.job_id = l.on_id
+        offset 0
+      ) h
+      where l.job_id = job_id and l.child and l.outcome <> 'acked'
+        and h.holder is not null and _yields_external_ids(h.holder, null) is not true)
+    and not exists (
+      with recursive below (id, outcome) as (
+        select job_id, null::text
+        union all
+        select l.on_id, l.outcome
+        from below b, lateral (select * from link x where x.job_id = b.id and x.child offset 0) l
+        where l.on_id > 0
+      )
+      select from below b where b.outcome = 'acked');
+end
+$$;
+
+comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a cancelled job. Returns null for any other job.';
 
 create or replace function ack(job_id bigint, token bigint, result jsonb default null)
 returns text
@@ -8360,6 +10257,172 @@ begin
 end
 $$;
 
+comment on function cancel is $comment$
+Cancels a job, even if it is running.
+
+Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
+nothing if the job has unfinished children and `cascade` is false.
+
+A new job can take the external id of the cancelled one, which then cannot be restored.
+
+If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
+channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue. Expiry, an
+ancestor's death and dropping or moving the queue also send the id.
+
+Arguments:
+  job_id: The job to cancel.
+  cascade: Whether to cancel its descendants too.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  -- cancelled
+$comment$;
+
+create or replace function change_jobs(
+  action text,
+  filter jsonb,
+  cursor text default null,
+  n integer default 1000,
+  dry_run boolean default false,
+  cascade boolean default false
+)
+returns table (job_id bigint, outcome text, next_cursor text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Testing an error against a pattern takes about 50 microseconds.
+  reads_per_call constant integer := 10000;
+  earlier_matches constant text := substring(cursor from '[+]([0-9]{1,18}(?:,[0-9]{1,18})*|)$');
+  may_pause constant boolean := earlier_matches is not null;
+  selection jsonb;
+  new_run_at timestamptz;
+  max_id bigint;
+  only_id jsonb := '{}'::jsonb;
+  ids bigint[] := '{}'::bigint[];
+  matches bigint[];
+  paused_at bigint;
+begin
+  perform _check_caller('change_jobs');
+  if may_pause then
+    cursor := nullif(left(cursor, -1 - length(earlier_matches)), '');
+  end if;
+  if action = 'reschedule' then
+    new_run_at := _filter_run_time(filter);
+    filter := filter - '{new_run_at,new_delay}'::text[];
+  end if;
+  selection := _action_filter(action, filter);
+  if num_nulls(n, dry_run, cascade) > 0 then
+    raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
+  elsif n < 1 then
+    raise exception 'n must be positive' using errcode = '22023', detail = format('n = %s', n);
+  elsif cascade and action not in ('cancel', 'redrive', 'replay') then
+    raise exception 'cascade requires the action "cancel", "redrive" or "replay"'
+      using errcode = '22023';
+  elsif cursor !~ '^[0-9]{1,18}:[0-9]{1,18}$' then
+    raise exception 'cursor is not valid'
+      using errcode = '22023', hint = 'Pass the next_cursor of the previous batch.';
+  end if;
+  max_id := coalesce(split_part(cursor, ':', 2)::bigint,
+    greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  if max_id - split_part(cursor, ':', 1)::bigint <= 1 and coalesce(earlier_matches, '') = '' then
+    -- If that job does not match, the search would continue beyond the range.
+    only_id := jsonb_build_object('ids', array[max_id]);
+  elsif not filter ?| '{ids,dedup_key,external_id}' then
+    perform _check_bulk_caller();
+  end if;
+  if earlier_matches <> '' then
+    ids := _still_matching(selection, string_to_array(earlier_matches, ',')::bigint[]);
+  end if;
+  select array_agg(m.job_id) filter (where m.job_state is not null),
+    min(m.job_id) filter (where m.job_state is null)
+  into matches, paused_at
+  from _search_jobs(only_id || selection, split_part(cursor, ':', 1)::bigint, n - cardinality(ids),
+    max_id, max_reads => case when may_pause then greatest(n, reads_per_call) end) m;
+  ids := array(
+    select distinct u.id
+    from unnest(ids || matches) u (id)
+    where u.id <= least(paused_at, max_id)
+    order by u.id
+    limit n);
+  if paused_at is not null then
+    next_cursor := concat(paused_at, ':', max_id, '+', array_to_string(ids, ','));
+    return next;
+    return;
+  end if;
+  return query
+  select id, coalesce(c.result, 'skipped'),
+    case when ids[n] < max_id then concat(ids[n], ':', max_id) end
+  from unnest(ids) u (id)
+  full join (
+    select * from _lock_and_cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
+    union all
+    select * from _change_queued_batch(action, selection, ids, dry_run, new_run_at)
+    where action in ('promote', 'reschedule', 'suspend', 'resume')
+    union all
+    select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
+    union all
+    select * from _change_dead_batch(action, selection, ids, dry_run)
+    where action = 'discard'
+    union all
+    select * from _redrive_with_dependents(action, selection, ids, dry_run)
+    where action in ('redrive', 'replay')
+  ) c (id, result) using (id)
+  order by id;
+end
+$$;
+
+comment on function change_jobs is $comment$
+Applies an action to the next batch of the jobs that match a filter.
+
+Returns one row per job, in id order, including other members of a tree that is cancelled or
+redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+`redrive` and `replay` also restore the jobs that `on_dead` has cancelled, as the function `redrive`
+does. Those get the outcome `restored`, even if they are held for another failed job. The result
+lists about 1,000 of them, and omits those that are left to maintenance.
+
+To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
+enqueued after the first batch are not selected.
+
+A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
+can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
+`pgq` and the Python client divide the search among short statements themselves.
+
+`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
+queue, and keeps their own settings. It selects only jobs that have older settings.
+
+A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
+cursor that selects one id.
+
+Arguments:
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
+    `reconfigure`, or `replay` for dead letters.
+  filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
+    `new_run_at` or `new_delay`.
+  cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
+    selects the ids above AFTER and up to LAST.
+  n: How many matching jobs to select, at least 1.
+  dry_run: Whether to return the rows without locking or changing any job.
+  cascade: Whether `cancel` includes descendants that do not match. `redrive` and `replay` ignore
+    it, and other actions require false.
+
+Errors: JQ001, JQ003, JQ005, 22023.
+
+Example:
+  select job_id, outcome
+  from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
+  -- 2 | cancelled
+$comment$;
+
 create or replace function claim(
   queue text,
   worker text,
@@ -8586,8 +10649,9 @@ Arguments:
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
-  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
-  keep_dead: How long dead jobs are kept. Null means 14 days.
+  keep_done: How long done and cancelled jobs are kept. 0 keeps none. Null means 2 days.
+  keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
+    expired is still deleted after 14 days, with the descendants that died with it.
   dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
   policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
     `exclusive`, as the view `queues` describes them. Null means `standard`.
@@ -8911,6 +10975,89 @@ begin
 end
 $$;
 
+create or replace function discard_dead(
+  dead_ids bigint[] default null,
+  queue text default null,
+  n integer default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
+  items loose_end[];
+begin
+  perform _check_caller('discard_dead');
+  perform _check_bulk_caller() where dead_ids is null;
+  with removed as (
+    delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
+  )
+  select array_agg(_slot_item(r.queue_id, r.group_key))
+  into items
+  from removed r
+  where r.blocks;
+  perform _unpark_group_jobs(items);
+  perform _delete_side_rows(ids);
+  perform _review_dependents(ids);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function discard_dead is $comment$
+Permanently deletes dead jobs.
+
+Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+The jobs that `on_dead` has cancelled because of them are deleted too, unless another dead job or
+their `keep_done` keeps them.
+
+A role with `control` but not `admin` must pass `dead_ids`.
+
+Arguments:
+  dead_ids: The jobs to delete. Each must be dead.
+  queue: The queue whose dead jobs to delete, oldest first.
+  n: The maximum number of jobs of `queue`, at least 0. Null means all. Not allowed with `dead_ids`.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select pgq_sql.discard_dead(dead_ids => array[3]);
+  -- 1
+$comment$;
+
+create or replace function discard_done(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  was_cancelled constant boolean :=
+    exists (select from done_job d where d.id = job_id and d.restore_data ? 'cause');
+begin
+  perform _check_caller('discard_done');
+  if not _delete_done_job(job_id) then
+    return _live_dead_or_gone(job_id);
+  end if;
+  perform _delete_side_rows(array[job_id]);
+  perform _record_discarded_jobs(array[job_id]);
+  perform _review_dependents(array[job_id]) where was_cancelled;
+  return 'discarded';
+end
+$$;
+
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -9172,21 +11319,19 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them. If they all end before its ack, the job ends with a warning, so
-    prefer `wait_for_children`.
+    then runs again after them, even if they end before its ack. See also `wait_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning.
+    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
-    or `hold`. Null means `run` for children and `cancel` for dependencies.
+    or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
-    has cancelled. It is case-sensitive, and Python sends a UUID in lower case with hyphens. It also
-    names the job's dead letter, so export both queues together. A job that the call finds by its
-    dedup key gains the id.
+    stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
+    case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
+    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -9536,6 +11681,31 @@ begin
 end
 $$;
 
+comment on function enqueue_tree is $comment$
+Adds a tree of jobs atomically.
+
+A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
+one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
+outcome of a node is `existing`, its descendants are skipped.
+
+If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
+
+Arguments:
+  tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
+    objects. A child without a `queue` uses its parent's. Only the root may have a `parent_id`.
+  max_jobs: A tree with more jobs is rejected. It must not be null or negative.
+  max_depth: A tree with more levels below the root is rejected. It must not be null or negative.
+
+Errors: as `enqueue`; DETAIL names the node.
+
+Example:
+  select * from pgq_sql.enqueue_tree(tree => '{
+    "queue": "emails",
+    "payload": {"report": "campaign"},
+    "children": [{"payload": {"to": "eve@example.com"}}, {"payload": {"to": "fay@example.com"}}]
+  }');
+$comment$;
+
 create or replace function export_jobs(queues text[] default null, options jsonb default '{}')
 returns setof text
 language plpgsql
@@ -9693,6 +11863,114 @@ begin
   where q.version = held.settings;
 end
 $$;
+
+create or replace function get_job_options(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set intervalstyle = postgres
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  stored record;
+  options jsonb;
+  latest jsonb;
+begin
+  perform _check_not_null('job_id', job_id);
+  select jsonb_build_object(
+    'outcome', case when f.follow_up_id is null then 'lost' else 'enqueued' end,
+    'queue', f.queue, 'job_id', f.follow_up_id)
+  into latest
+  from (
+    select * from follow_up x where x.job_id = job_id
+    union all
+    select * from follow_up x where x.letter_id = job_id
+    offset 0
+  ) f
+  order by f.died_at desc
+  limit 1;
+
+  select 'live' as state, j.settings, j.redrives, j.keep_done, j.expires_in, j.on_dead,
+    _letter_options(j.payload) as of_letter
+  into stored
+  from job j where j.id = job_id
+  union all
+  select 'dead', d.settings, d.redrives, d.keep_done, d.expires_in, d.on_dead,
+    _letter_options(d.payload)
+  from dead_job d where d.id = job_id
+  union all
+  select d.outcome, d.settings, d.redrives,
+    -- A job that on_dead has cancelled is kept beyond its keep_done.
+    case when d.restore_data ? 'cause' then (d.restore_data ->> 'keep_done')::interval
+      else least(d.keep_until, d.done_at + _longest_duration()) - d.done_at end,
+    (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
+    _letter_options(d.payload)
+  from done_job d where d.id = job_id and d.keep_until > clock;
+  -- A redriven job can finish before the caller asks for its follow-up job.
+  if not found then
+    return case when latest is not null then jsonb_build_object('follow_up', latest) end;
+  end if;
+
+  options := jsonb_build_object(
+    'expires_in', justify_hours(stored.expires_in),
+    'on_dead', nullif(stored.on_dead, 'declared'),
+    'keep_done', (
+      select justify_hours(coalesce(stored.keep_done, '0'))
+      from queue q
+      where q.version = stored.settings and q.keep_done is distinct from stored.keep_done));
+  -- The side rows of an acked job are ignored, because a sweep may delete them at any time.
+  if stored.state <> 'acked' then
+    options := options || jsonb_build_object(
+      'keep_dead', justify_hours(_own_keep_dead(job_id, stored.redrives)),
+      'on_failure', _failure_hook(job_id, stored.redrives),
+      'max_run_time', (
+        select justify_hours(l.max_run_time)
+        from run_limit l where l.job_id = job_id and l.token = 0));
+  end if;
+  options := coalesce(stored.of_letter, '{}') || options - array(
+    select e.key from jsonb_each(options) e where e.value = 'null');
+
+  -- A death before an upgrade or an import has no record.
+  if latest is null and options ? 'on_failure'
+    and (stored.state = 'dead' or stored.of_letter is not null or stored.redrives > 0)
+  then
+    latest := jsonb_build_object(
+      'outcome', 'unknown', 'queue', options #> '{on_failure,queue}', 'job_id', null);
+  end if;
+  return case when latest is null then options else jsonb_set(options, '{follow_up}', latest) end;
+end
+$$;
+
+comment on function get_result is $comment$
+Returns whether and how a job has ended, or no row if it is not stored.
+
+`state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
+`reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
+`letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
+job that failed and that job's error.
+
+`kept` is false for a live job whose `keep_done` is 0, which discards its result, and for a done
+job that was acked without a result.
+
+An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
+through a redrive, an export and an import. Its children do not inherit it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select state, result from pgq_sql.get_result(job_id => 4);
+  -- done | {"sent": true}
+$comment$;
 
 create or replace function heartbeat(
   job_id bigint,
@@ -10238,6 +12516,78 @@ begin
 end
 $$;
 
+create or replace function purge_history(queue text, n integer default null)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  batch_size constant integer := 10000;
+  queue_ids bigint[];
+  ids bigint[];
+  deleted bigint := 0::bigint;
+begin
+  perform _check_caller('purge_history');
+  if n < 0 then
+    raise exception 'n is % but must be at least 0', n using errcode = '22023';
+  end if;
+  -- History outlasts its queue, so dropped queues count too. Each branch has its own index.
+  queue_ids := array(
+    select q.id from queue q where q.name = purge_history.queue collate "C" and q.current
+    union
+    select q.id from queue q where q.name = purge_history.queue collate "C" and not q.current);
+  if queue_ids = '{}' then
+    perform _find_queue(queue); -- Raises the error.
+  end if;
+
+  -- One query selects all batches. A query for each would pass the rows of the earlier ones.
+  for ids in
+    select array_agg(h.id)
+    from (
+      select d.id, row_number() over () / batch_size as batch
+      from done_job d
+      where d.queue_id = any (queue_ids)
+        and (d.restore_data ? 'cause' and d.keep_until > clock) is not true
+      limit n
+    ) h
+    group by h.batch
+  loop
+    -- A job that was restored in the meantime needs its side rows.
+    with removed as (delete from done_job d where d.id = any (ids) returning d.id)
+    select array(select r.id from removed r) into ids;
+    perform _delete_side_rows(ids);
+    perform _record_discarded_jobs(ids);
+    deleted := deleted + cardinality(ids);
+  end loop;
+  return deleted;
+end
+$$;
+
+comment on function purge_history is $comment$
+Permanently deletes the done and cancelled jobs of a queue, with their results and errors.
+
+Returns the number deleted. Their external ids become free. Jobs that `on_dead` has cancelled stay,
+because they can return with the job that failed; `discard_done` deletes one of them.
+
+Arguments:
+  queue: The name of the queue. Dropped queues of that name are included.
+  n: The most jobs to delete, at least 0. Null means all. To avoid a long transaction, commit and
+    repeat the call until it returns less than `n`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_history('emails');
+  -- 1
+$comment$;
+
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -10348,6 +12698,213 @@ begin
   return stats;
 end
 $$;
+
+create or replace function redrive(
+  dead_ids bigint[] default null,
+  queue text default null,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  members bigint[];
+  ids bigint[];
+  returning_jobs bigint[];
+begin
+  perform _check_caller('redrive');
+  perform _check_bulk_caller() where dead_ids is null;
+  perform _check_not_null('dry_run', dry_run);
+  perform _check_dead_selection(dead_ids, queue, n);
+  if queue is null then
+    members := _lock_dead_members(_dead_tree_ids(orphans => true,
+      ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
+    perform _lock_dead_jobs(dead_ids, queue => null, n => null);
+  else
+    -- Orphans stay the oldest jobs, so they would use up n in every call.
+    ids := _lock_oldest_dead_jobs(queue, n, skipped => _oldest_orphans(queue, n));
+    members := _lock_dead_trees(ids);
+    -- A caller that redrives in batches takes an empty result for the end.
+    if members = '{}' and n > 0 and cardinality(ids) = n then
+      raise warning 'no job was redriven, but queue "%" may have later dead jobs', queue
+        using errcode = '01JQ1',
+          detail = 'the selected jobs belong to trees that are locked or whose parent has ended',
+          hint = 'Omit n, or discard the dead jobs that cannot return.';
+    end if;
+  end if;
+  members := _without_obstacles(
+    members, array(select d.id from dead_job d where d.id = any (members)));
+  ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
+  returning_jobs := _member_jobs(ids);
+  return query
+  with letters as materialized (select * from _redrive_jobs(ids, dry_run))
+  select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
+  from unnest(ids) with ordinality u (id, ordinal)
+  full join letters l on l.letter_id = u.id
+  order by u.ordinal;
+  perform _restore_dependents(returning_jobs) where not dry_run;
+end
+$$;
+
+comment on function redrive is $comment$
+Returns dead jobs to their queues.
+
+Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
+`redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
+from dead-letter queues. A job that died with its parent before its run time keeps that time.
+The call is atomic.
+
+The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
+wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
+the result. The call warns of those that cannot return, for example because their dedup key is held.
+
+A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
+another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
+the call selects `n` jobs and skips all of them, it warns that later jobs may be left.
+
+Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+A role with `control` but not `admin` must pass `dead_ids`.
+
+Arguments:
+  dead_ids: The jobs to redrive. Each must be dead.
+  queue: The queue whose dead jobs to redrive, oldest first.
+  n: How many dead jobs of `queue` to select, at least 0. Null means all. Not allowed with
+    `dead_ids`.
+  dry_run: Whether to return the rows without changing anything.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.redrive(queue => 'emails', n => 100);
+  -- 3 | redriven
+$comment$;
+
+create or replace function redrive_queue(
+  dead_letter_queue text,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(dead_letter_queue);
+  clock constant timestamptz := _now();
+  selected bigint[];
+  members bigint[];
+  returning_jobs bigint[];
+begin
+  perform _check_caller('redrive_queue');
+  perform _check_not_null('dry_run', dry_run);
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  selected := array(
+    select x.id
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    cross join lateral (
+      select j.id
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at <= clock
+        and j.lease_until is null
+        and _can_replay(j.payload)
+      order by j.run_at, j.id
+      limit n
+      for update skip locked
+    ) x
+    limit n);
+  -- The function's name suggests passing the queue in which the jobs died.
+  if selected = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target.id);
+    perform from dead_job d where d.queue_id = target.id order by d.dead_at limit 1;
+    if found then
+      raise warning 'the dead jobs of queue "%" stay dead', target.name
+        using errcode = '01JQ1',
+          detail = 'redrive_queue replays only dead letters',
+          hint = format('Call redrive(queue => %L).', target.name);
+    end if;
+  end if;
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
+  -- A caller that replays in batches takes an empty result for the end.
+  if members = '{}' and n > 0 and cardinality(selected) = n then
+    raise warning 'no dead letter was replayed, but queue "%" may have later ones', target.name
+      using errcode = '01JQ1',
+        detail = 'the selected dead letters belong to trees that another transaction has locked',
+        hint = 'Omit n, or repeat the call later.';
+  end if;
+  returning_jobs := _member_jobs(members);
+  return query
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
+  perform _restore_dependents(returning_jobs) where not dry_run;
+end
+$$;
+
+comment on function redrive_queue is $comment$
+Replays the ready dead letters of a dead-letter queue.
+
+Each job returns as after `redrive`, with its settings, steps and signals, and together with the
+other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
+to the end of its group. A job whose parent has ended continues without one. The other members of a
+tree stay if they are claimed or suspended, or if their queue cannot accept them. The jobs that
+`on_dead` has cancelled are restored as in `redrive`.
+
+The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
+all of them, it warns that later ones may be left.
+
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
+For dead letters that an earlier release stored, see "Use old data" in the manual.
+
+The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
+letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
+queue, use `redrive`.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
+
+Arguments:
+  dead_letter_queue: The queue that holds the dead letters.
+  n: How many to select, in run order. At least 0. Null means all.
+  dry_run: Whether to return the rows without changing anything. `job_id` is then null.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select ordinal, queue from pgq_sql.redrive_queue('failures');
+  -- 1 | emails
+$comment$;
 
 create or replace function release(job_id bigint, token bigint, delay interval default null)
 returns text
@@ -10693,6 +13250,7 @@ as $$
 #variable_conflict use_variable
 declare
   held job;
+  added bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('rerun_for_children');
@@ -10704,11 +13262,13 @@ begin
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     return _lost_or_gone(job_id);
-  elsif not exists (
-    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
-    except
-    select unnest(seen))
-  then
+  end if;
+  added := array(
+    select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known);
+  if not exists (select unnest(added) except select unnest(seen)) then
+    -- A parent that a wait woke early has children = 0, and runs again in any case.
+    perform _mark_evaluated(job_id, known + cardinality(added))
+    where added <> '{}' and held.children is null;
     return 'none';
   end if;
   delete from job j where j.id = job_id;
@@ -10718,6 +13278,31 @@ begin
   return 'acked';
 end
 $$;
+
+comment on function rerun_for_children is $comment$
+Decides whether a run that has polled its new children must be repeated.
+
+A job that adds children runs again after them. A handler that waits for them by polling would
+therefore never end. If `seen` has all of the new children, this call makes the next `ack` final.
+Otherwise it acks the job, which then runs again. New handlers should use `wait_for_children`.
+
+The Python worker calls it, except for a batch, if a handler has seen the end of any job through
+`child_results`, `wait`, `get_result` or `get_job`.
+
+Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  known: How many children had ended before the run, as the column `children` says.
+  seen: The children whose end the run has seen itself.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.rerun_for_children(job_id => 1, token => 1);
+  -- none
+$comment$;
 
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
@@ -10799,7 +13384,7 @@ set jit = off
 as $$
 declare
   ended done_job;
-  target queue;
+  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
@@ -10807,42 +13392,26 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif _is_superseded(job_id) then
-    return 'duplicate';
   end if;
-
-  select * into target from queue q where q.id = ended.queue_id and q.current;
-  if not found then
-    raise exception 'cannot restore a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', job_id),
-        hint = 'Enqueue its payload into another queue.';
+  outcome := _restore_cancelled_job(ended);
+  -- A redrive finds the jobs that were cancelled after this one only while this one is cancelled.
+  if outcome <> 'duplicate' and ended.restore_data ? 'cause' then
+    perform _defer_reviews(_cancelled_for(array[job_id]));
   end if;
-  if ended.dedup_key is not null then
-    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
-      return 'duplicate';
-    end if;
-    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
-  end if;
-  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
-  if _cancelled_by(ended.restore_data) is null then
-    perform _warn_of_repeated_work(array[job_id]);
-  end if;
-  perform _delete_done_job(job_id);
-  return _insert_restored_job(ended);
+  return outcome;
 end
 $$;
 
 comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
-A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
-and does not wait for them.
+have returned. Maintenance then restores the jobs that were cancelled because of it. Any other job
+that had children or unmet dependencies is suspended until `resume`, and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
@@ -12236,13 +14805,11 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
-    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_dependencies, a job without a group then needs no turn.
+    -- No prerequisite is left to wait for.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
-    update job j
-    set children = total, turn = case when j.group_key is not null then j.turn end
-    where j.id = job_id and total > 0 and j.children is distinct from total;
     children := coalesce(children, total);
+    -- A replayed wait does not cover later children, however early they have ended.
+    perform _mark_evaluated(job_id, total) where children = total and total > 0;
     select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
     from save_step(job_id, token, name, to_jsonb(children)) s;
   elsif children is not null and not exists (
@@ -12288,6 +14855,8 @@ comment on function _claim_listed_queue is null;
 comment on function _claim_within_limits is null;
 
 comment on function _deferred_link_flags is null;
+
+comment on function _delete_history is null;
 
 comment on function _empty_legacy_tables is null;
 
@@ -12348,6 +14917,8 @@ drop function _claim_listed_queue;
 drop function _claim_within_limits;
 
 drop function _deferred_link_flags;
+
+drop function _delete_history;
 
 drop function _empty_legacy_tables;
 

@@ -30,7 +30,8 @@ begin
       due.max_attempts := frequent_attempts;
     end if;
     if target.keep_dead >= _longest_duration() then
-      job_options := '{"keep_dead": "14 days"}' || coalesce(job_options, '{}');
+      job_options := jsonb_build_object('keep_dead', _keep_unwanted())
+        || coalesce(job_options, '{}');
     end if;
   end if;
   select e.job_id, e.outcome into job_id, outcome
