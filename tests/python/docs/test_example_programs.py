@@ -104,6 +104,7 @@ def receipts(command, conn, role, tmp_path):
     conn.execute("select grant_access(%s, 'worker')", [conninfo_to_dict(dsn)["user"]])
     conn.execute("select create_queue('receipts', keep_done => '1 h', retry_delay => '0')")
     receipts = Receipts(conn, command, dsn, tmp_path / "log")
+    receipts.log.touch()
     yield receipts
     for process in receipts.processes:
         process.kill()
