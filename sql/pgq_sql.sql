@@ -662,7 +662,7 @@ set local pgq_install.added_functions = '{
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
-"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])",
+"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
@@ -5505,6 +5505,7 @@ begin
     '_try_history_lock()',
     '_undo_crash(crash_count)',
     '_until_cause_ends()',
+    '_use_existing_child(bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -21042,6 +21043,42 @@ $$;
 
 comment on function _tree_nodes is 'Private: returns the nodes of a JSON job tree, parents first. place is the node''s path for error messages.';
 
+-- _use_existing_child: handles a child of a new tree whose external id names an earlier job. The
+-- parent gets the result of a done job, and cannot be enqueued while that job is dead.
+--
+-- Locks:  as _add_ended_children.
+-- Raises: JQ004 if the job is dead.
+create or replace function _use_existing_child(parent_id bigint, job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  -- The external id of a job in a dead-letter queue names its dead letter.
+  if exists (select from dead_job d where d.id = job_id)
+    or exists (select from job j where j.id = job_id and _is_dead_letter(j.payload))
+  then
+    raise exception 'the external id of a child belongs to a dead job'
+      using errcode = 'JQ004',
+        detail = format('%s: job %s', _tree_node(), job_id),
+        hint = 'Its parent would run without it. Redrive or discard the dead job.';
+  elsif _has_succeeded(job_id) then
+    perform _add_ended_children(array[parent_id],
+      jsonb_build_array(jsonb_build_object('outcome', 'acked')
+        || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
+    from done_job d where d.id = job_id;
+  end if;
+end
+$$;
+
+comment on function _use_existing_child is 'Private: handles a child of a new tree whose external id names an earlier job. The parent gets the result of a done job, and cannot be enqueued while that job is dead.';
+
 -- deliver_outbox: enqueues the messages of enqueue_outbox that the queue has not yet received.
 --
 -- Locks:  the receipts by key; then as _reserve_outbox_keys; then as enqueue, in input order.
@@ -21722,6 +21759,9 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
+      if result.outcome = 'existing' and request.options ? 'external_id' then
+        perform _use_existing_child(lineage[item.depth], result.job_id);
+      end if;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -21739,7 +21779,8 @@ Adds a tree of jobs atomically.
 
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
-outcome of a node is `existing`, its descendants are skipped.
+outcome of a node is `existing`, its descendants are skipped. If a child's external id names a done
+job, the parent gets that job's result. If it names a dead job, the call fails with JQ004.
 
 If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 

@@ -5449,6 +5449,7 @@ begin
     '_try_history_lock()',
     '_undo_crash(crash_count)',
     '_until_cause_ends()',
+    '_use_existing_child(bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -9672,6 +9673,37 @@ return timestamptz '9999-01-01 00:00+00';
 
 comment on function _until_cause_ends is 'Private: returns the keep_until of a cancelled job that stays as long as a dead job.';
 
+create or replace function _use_existing_child(parent_id bigint, job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  -- The external id of a job in a dead-letter queue names its dead letter.
+  if exists (select from dead_job d where d.id = job_id)
+    or exists (select from job j where j.id = job_id and _is_dead_letter(j.payload))
+  then
+    raise exception 'the external id of a child belongs to a dead job'
+      using errcode = 'JQ004',
+        detail = format('%s: job %s', _tree_node(), job_id),
+        hint = 'Its parent would run without it. Redrive or discard the dead job.';
+  elsif _has_succeeded(job_id) then
+    perform _add_ended_children(array[parent_id],
+      jsonb_build_array(jsonb_build_object('outcome', 'acked')
+        || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
+    from done_job d where d.id = job_id;
+  end if;
+end
+$$;
+
+comment on function _use_existing_child is 'Private: handles a child of a new tree whose external id names an earlier job. The parent gets the result of a done job, and cannot be enqueued while that job is dead.';
+
 create or replace function _waits_for_job(job_id bigint, other_id bigint)
 returns boolean
 language plpgsql
@@ -11669,6 +11701,9 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
+      if result.outcome = 'existing' and request.options ? 'external_id' then
+        perform _use_existing_child(lineage[item.depth], result.job_id);
+      end if;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -11686,7 +11721,8 @@ Adds a tree of jobs atomically.
 
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
-outcome of a node is `existing`, its descendants are skipped.
+outcome of a node is `existing`, its descendants are skipped. If a child's external id names a done
+job, the parent gets that job's result. If it names a dead job, the call fails with JQ004.
 
 If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 

@@ -148,6 +148,7 @@ begin
     '_try_history_lock()',
     '_undo_crash(crash_count)',
     '_until_cause_ends()',
+    '_use_existing_child(bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',

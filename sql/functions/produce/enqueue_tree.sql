@@ -70,6 +70,9 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
+      if result.outcome = 'existing' and request.options ? 'external_id' then
+        perform _use_existing_child(lineage[item.depth], result.job_id);
+      end if;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -87,7 +90,8 @@ Adds a tree of jobs atomically.
 
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
-outcome of a node is `existing`, its descendants are skipped.
+outcome of a node is `existing`, its descendants are skipped. If a child's external id names a done
+job, the parent gets that job's result. If it names a dead job, the call fails with JQ004.
 
 If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 
