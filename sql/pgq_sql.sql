@@ -18201,9 +18201,10 @@ $$;
 
 comment on function _cancel_dependent is 'Private: cancels a locked job because a child or dependency has failed.';
 
--- _cancel_if_queued: cancels a job that has just gained a successor, if it is back in its queue.
+-- _cancel_if_queued: applies _cancel_superseded to a job that has just gained a successor, if the
+-- job has no lease. It repeats this for the predecessor of each job that it cancels.
 --
--- Locks:  the job's row (SKIP LOCKED); as _cancel_superseded.
+-- Locks:  the job rows (SKIP LOCKED); as _cancel_superseded.
 -- Raises: nothing.
 -- Notes:  An attempt that ends while the producer's transaction is open cannot see the successor.
 --         A job that is skipped runs once more, and its successor waits.
@@ -18217,18 +18218,24 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  predecessor_id bigint;
 begin
-  perform from job j where j.id = job_id and j.lease_until is null for update skip locked;
-  if found then
-    perform _cancel_superseded(array[job_id], null);
-  end if;
+  loop
+    select _predecessor_of(j.id, _queue_of(j.lane_id), j.dedup_key) into predecessor_id
+    from job j where j.id = job_id and j.lease_until is null
+    for update skip locked;
+    exit when not found;
+    exit when cardinality(_cancel_superseded(array[job_id], null)) = 0;
+    job_id := predecessor_id;
+  end loop;
 end
 $$;
 
-comment on function _cancel_if_queued is 'Private: cancels a job that has just gained a successor, if it is back in its queue.';
+comment on function _cancel_if_queued is 'Private: applies _cancel_superseded to a job that has just gained a successor, if the job has no lease. It repeats this for the predecessor of each job that it cancels.';
 
 -- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
--- ascending order. The last attempt of each job has ended without an ack.
+-- ascending order. Each job is in its queue, or its last attempt has ended without an ack.
 --
 -- Locks:  as _finish_jobs. The caller has locked the jobs.
 -- Raises: nothing.
@@ -18254,19 +18261,24 @@ begin
   select array_agg(j.id order by j.id), array_agg(successor.id order by j.id)
   into cancelled, successors
   from (
-    select x.id, x.attempt, x.lease_until
+    select x.id, x.attempt, x.lease_until, x.token,
+      coalesce(nullif(x.run_at, 'infinity'), x.resume_at) as due
     from job x
-    where x.id = any (ids) and x.dedup_key is not null and _has_started(x.token)
+    where x.id = any (ids) and x.dedup_key is not null
     offset 0
   ) j
   cross join lateral (
-    select s.id
+    select s.id, coalesce(nullif(s.run_at, 'infinity'), s.resume_at) as due
     from link l
-    cross join lateral (select x.id from job x where x.id = l.job_id offset 0) s
+    cross join lateral (
+      select x.id, x.run_at, x.resume_at from job x where x.id = l.job_id offset 0) s
     where l.on_id = j.id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
     limit 1
   ) successor
-  where not exists (
+  -- The job of an earlier window still runs, unless its delay would postpone its successor. If any
+  -- delay were enough, steady requests with one delay would cancel every job.
+  where (_has_started(j.token) or j.due > greatest(successor.due, _now()))
+    and not exists (
       select from link l
       where l.on_id = j.id and l.on_id > 0 and not _is_predecessor_link(l.child, l.result)
       offset 0)
@@ -18299,7 +18311,7 @@ begin
 end
 $$;
 
-comment on function _cancel_superseded is 'Private: cancels those of the jobs that have a successor, and returns their ids in ascending order. The last attempt of each job has ended without an ack.';
+comment on function _cancel_superseded is 'Private: cancels those of the jobs that have a successor, and returns their ids in ascending order. Each job is in its queue, or its last attempt has ended without an ack.';
 
 -- _clean_up_jobs: updates the links, dedup keys and groups of jobs that were just deleted.
 --
@@ -21280,8 +21292,8 @@ returns to the predecessor.
 
 If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
 is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
-successor. A predecessor is not cancelled if it has a parent, unfinished children or a job that
-names it in `depends_on`.
+successor. So is a predecessor whose delay would postpone its successor. A predecessor is not
+cancelled if it has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.

@@ -1,5 +1,5 @@
 -- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
--- ascending order. The last attempt of each job has ended without an ack.
+-- ascending order. Each job is in its queue, or its last attempt has ended without an ack.
 --
 -- Locks:  as _finish_jobs. The caller has locked the jobs.
 -- Raises: nothing.
@@ -25,19 +25,24 @@ begin
   select array_agg(j.id order by j.id), array_agg(successor.id order by j.id)
   into cancelled, successors
   from (
-    select x.id, x.attempt, x.lease_until
+    select x.id, x.attempt, x.lease_until, x.token,
+      coalesce(nullif(x.run_at, 'infinity'), x.resume_at) as due
     from job x
-    where x.id = any (ids) and x.dedup_key is not null and _has_started(x.token)
+    where x.id = any (ids) and x.dedup_key is not null
     offset 0
   ) j
   cross join lateral (
-    select s.id
+    select s.id, coalesce(nullif(s.run_at, 'infinity'), s.resume_at) as due
     from link l
-    cross join lateral (select x.id from job x where x.id = l.job_id offset 0) s
+    cross join lateral (
+      select x.id, x.run_at, x.resume_at from job x where x.id = l.job_id offset 0) s
     where l.on_id = j.id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
     limit 1
   ) successor
-  where not exists (
+  -- The job of an earlier window still runs, unless its delay would postpone its successor. If any
+  -- delay were enough, steady requests with one delay would cancel every job.
+  where (_has_started(j.token) or j.due > greatest(successor.due, _now()))
+    and not exists (
       select from link l
       where l.on_id = j.id and l.on_id > 0 and not _is_predecessor_link(l.child, l.result)
       offset 0)

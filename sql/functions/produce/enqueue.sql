@@ -114,8 +114,8 @@ returns to the predecessor.
 
 If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
 is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
-successor. A predecessor is not cancelled if it has a parent, unfinished children or a job that
-names it in `depends_on`.
+successor. So is a predecessor whose delay would postpone its successor. A predecessor is not
+cancelled if it has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.

@@ -86,6 +86,7 @@ class Model:
                 job.run_at, job.unparked = max(job.run_at, self.clock), False
             job.payload, job.failed = self.calls, False
             self.until = ends if self.until is None else self.until
+            self.supersede(job.predecessor)
             return self.holder, "replaced"
         self.last_id += 1
         due = self.due(call, self.clock, self.clock) if call.mode == "debounce" else self.clock
@@ -107,18 +108,21 @@ class Model:
         ended = self.jobs.pop(job_id)
         for job in self.jobs.values():
             if job.predecessor == job_id:
-                job.predecessor, job.run_at = None, max(job.run_at, self.clock)
+                job.predecessor, job.run_at = ended.predecessor, max(job.run_at, self.clock)
                 job.unparked = True
         if self.holder == job_id and (cancelled or self.until is None or self.until <= self.clock):
             self.holder, self.until = ended.predecessor, None
 
     def supersede(self, job_id):
-        """Cancel a job that has a successor and is back in the queue. Return whether it was."""
+        """Cancel a job that has a successor and has run or is due later. Return whether it was."""
         job = self.jobs.get(job_id)
-        has_successor = any(one.predecessor == job_id for one in self.jobs.values())
-        if job is None or job.running or not (job.started and has_successor):
+        successor = next((one for one in self.jobs.values() if one.predecessor == job_id), None)
+        if job is None or job.running or successor is None:
+            return False
+        if not job.started and job.run_at <= max(successor.run_at, self.clock):
             return False
         self.end(job_id, cancelled=True)
+        self.supersede(job.predecessor)
         return True
 
 

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(68);
+select plan(71);
 
 create function pg_temp.put(payload text, more_arguments text default '') returns text
 language plpgsql as $$
@@ -244,6 +244,19 @@ select cancel(pg_temp.id('third'));
 select is(pg_temp.take(), 'second', 'but waits for one that has not started, also beyond a gap');
 select pg_temp.settle('ack', 'second');
 select is(pg_temp.take(), 'new', 'and runs after it');
+
+select pg_temp.start();
+select pg_temp.settle('ack', 'old');
+select pg_temp.put('first', $$, dedup_for => '1 s', delay => '1 day'$$);
+select pg_temp.at((_now() + '2 s')::text);
+select pg_temp.put('second', $$, dedup_for => '1 s', delay => '1 day'$$);
+select is(pg_temp.states(), 'old:done first:scheduled second:waiting',
+  'a delayed job stays if it is due before its successor');
+select pg_temp.at((_now() + '2 s')::text);
+select pg_temp.put('new', $$, dedup_for => '1 s'$$);
+select is(pg_temp.take(), 'new', 'a successor does not wait for the delays of earlier windows');
+select is(pg_temp.states(), 'old:done first:cancelled second:cancelled new:running',
+  'whose jobs are cancelled');
 
 -- Under these policies, a job that has started is not replaced even while it waits for a retry.
 select alter_queue('q', policy => 'stately');
