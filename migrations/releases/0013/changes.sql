@@ -6879,6 +6879,15 @@ begin
   then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
+  -- A job that fails is locked before its ordinary links. _link_request deletes such a link, and
+  -- the commit locks the predecessor, which would be the opposite order.
+  if predecessor_id is not null and exists (
+    select from link l
+    where l.job_id = replaced.id and -l.on_id = -predecessor_id
+      and not _is_predecessor_link(l.child, l.result))
+  then
+    perform from job j where j.id = predecessor_id for key share;
+  end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
     perform _link_request(array[replaced.id], r, replaced);

@@ -419,3 +419,22 @@ def test_dedup_races_with_drop_queue(stage, race):
     stage.race(race)
     rows = stage.conn.execute("select job_id from dedup").fetchall()
     assert rows == ([(1,)] if race.final_jobs == READY else [])
+
+
+@pytest.mark.parametrize("commits", [True, False])
+@pytest.mark.parametrize("named_again", [True, False])
+def test_predecessor_dies_while_the_successor_that_names_it_is_replaced(
+    stage, named_again, commits
+):
+    dependent = REPLACE.replace("'k'", "'k', depends_on => '{1}', on_dead => 'run'")
+    stage.select(*running, dependent)
+    replace = (dependent if named_again else REPLACE).replace("'2'", "'3'")
+    result = interleave(
+        stage.conn,
+        (stage.session(), replace),
+        (stage.session(), "dead_letter(1, 1)"),
+        commits=commits,
+        waits=True,
+    )
+    assert result == ("cancelled" if commits and not named_again else "dead")
+    assert stage.select("payload from claim('q', 'w')") == (3 if commits else 2)
