@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(71);
+select plan(73);
 
 create function pg_temp.put(payload text, more_arguments text default '') returns text
 language plpgsql as $$
@@ -107,6 +107,9 @@ select pg_temp.start();
 select pg_temp.put('new');
 select cancel(pg_temp.id('old'));
 select is(pg_temp.take(), 'new', 'nor to one that a caller cancels');
+select pg_temp.settle('ack', 'new');
+select is(restore_job(pg_temp.id('old')), 'restored', 'the caller can restore that job');
+select is(pg_temp.take(), 'old', 'which then runs after the newer payload');
 
 -- A batch has jobs with each outcome.
 select pg_temp.start();
