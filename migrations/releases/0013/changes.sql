@@ -6934,18 +6934,43 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  parents constant bigint[] := array(
-    select a.id
-    from unnest(acked) a
-    -- job.children counts the children that had ended before the run, or before its last wait for
-    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
-    where (
-      select count(*) > coalesce(a.children, 0) or bool_or(l.outcome is null)
-      from link l where l.job_id = a.id and l.child));
+  step_name constant text := 'ran again for ended children';
+  clock constant timestamptz := _now();
+  parent record;
+  parents bigint[] := '{}'::bigint[];
   acked_job job;
   ended job[] := array[]::job[];
   again job[] := array[]::job[];
 begin
+  for parent in
+    -- job.children counts the children that had ended before the run, or before its last wait for
+    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
+    select a.id, c.unfinished or a.children is not distinct from 0 as must_wait
+    from unnest(acked) a
+    cross join lateral (
+      select count(*), bool_or(l.outcome is null) from link l where l.job_id = a.id and l.child
+    ) c (total, unfinished)
+    where c.total > coalesce(a.children, 0) or c.unfinished
+  loop
+    if parent.must_wait then
+      update job_step s set value = 'false'
+      where s.job_id = parent.id and s.depth = 0 and not s.is_signal and s.name = step_name;
+    else
+      -- The handler may have polled its children, and would then add new ones in every run.
+      insert into job_step as s (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+      values (parent.id, clock, clock, 0, false, step_name, 'true')
+      on conflict on constraint job_step_pkey do update set value = 'true' where s.value <> 'true';
+      if not found then
+        raise warning 'the job does not run again, because its new children ended before its ack '
+          'twice in a row'
+          using errcode = '01JQ1',
+            detail = format('job %s', parent.id),
+            hint = 'Use wait_for_children, or add the children in the transaction of the ack.';
+        continue;
+      end if;
+    end if;
+    parents := parents || parent.id;
+  end loop;
   if cardinality(parents) = 0 then
     return acked;
   end if;
@@ -13338,12 +13363,13 @@ $$;
 comment on function rerun_for_children is $comment$
 Decides whether a run that has polled its new children must be repeated.
 
-A job that adds children runs again after them. A handler that waits for them by polling would
-therefore never end. If `seen` has all of the new children, this call makes the next `ack` final.
-Otherwise it acks the job, which then runs again. New handlers should use `wait_for_children`.
+A job that adds children runs again after them. If they all end before its `ack`, it does so only
+once in a row, because a handler that polls them would never end. This call decides instead. If
+`seen` has all of the new children, it makes the next `ack` final. Otherwise it acks the job, which
+then runs again. New handlers should use `wait_for_children`.
 
-The Python worker calls it, except for a batch, if a handler has seen the end of any job through
-`child_results`, `wait`, `get_result` or `get_job`.
+The Python worker calls it, except for a batch, if a handler has read `job.children`, or has seen
+its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 
 Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 

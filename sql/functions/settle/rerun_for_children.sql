@@ -54,12 +54,13 @@ $$;
 comment on function rerun_for_children is $comment$
 Decides whether a run that has polled its new children must be repeated.
 
-A job that adds children runs again after them. A handler that waits for them by polling would
-therefore never end. If `seen` has all of the new children, this call makes the next `ack` final.
-Otherwise it acks the job, which then runs again. New handlers should use `wait_for_children`.
+A job that adds children runs again after them. If they all end before its `ack`, it does so only
+once in a row, because a handler that polls them would never end. This call decides instead. If
+`seen` has all of the new children, it makes the next `ack` final. Otherwise it acks the job, which
+then runs again. New handlers should use `wait_for_children`.
 
-The Python worker calls it, except for a batch, if a handler has seen the end of any job through
-`child_results`, `wait`, `get_result` or `get_job`.
+The Python worker calls it, except for a batch, if a handler has read `job.children`, or has seen
+its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 
 Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 

@@ -304,6 +304,34 @@ def test_a_batch_handler_gets_its_second_part_for_ended_children(client, in_tran
     assert outcomes(testing.drain(client, {"q": BatchConsumer(handle)})) == {"acked": 2}
 
 
+@pytest.mark.parametrize("sees_another_job", [False, True])
+def test_a_handler_that_polls_child_counts_in_every_run_ends(client, sees_another_job):
+    other = client.enqueue("parts", 1).job_id
+    runs = []
+
+    def handle(job):
+        runs.append(job.job_id)
+        if len(runs) < 5:
+            add(job, [1])
+            finish_parts()
+            assert client.child_counts([job.job_id])[0].unfinished == 0
+            if sees_another_job:
+                client.wait(other, 0)
+
+    client.enqueue("q")
+    assert outcomes(testing.drain(client, {"q": handle})) == {"acked": 2}
+
+
+def test_a_handler_that_reads_its_number_of_children_gets_every_stage(client):
+    def handle(job):
+        if (job.children or 0) < 3:
+            add(job, [1])
+            finish_parts()
+
+    client.enqueue("q")
+    assert outcomes(testing.drain(client, {"q": handle})) == {"acked": 4}
+
+
 def test_a_task_that_waits_for_the_result_of_its_child_runs_once(client):
     tasks, runs = Tasks(client), []
 

@@ -265,22 +265,33 @@ def test_a_parent_with_declared_children_has_no_own_on_dead(client):
     assert "on_dead" not in client.get_job_options(1)
 
 
-@pytest.mark.parametrize("fast", [False, True])
+@pytest.mark.parametrize("speeds", ["ss", "fs", "sf", "fsf"])
 @pytest.mark.parametrize("replayed_wait", [False, True])
-def test_a_parent_runs_again_however_fast_its_children_are(client, fast, replayed_wait):
+def test_a_parent_runs_again_however_fast_its_children_are(client, speeds, replayed_wait):
     client.enqueue("q", "p")
-    for _ in range(2):
+    for speed in speeds:
         (parent,) = client.claim("q", "w")
         lease = parent.job_id, parent.token
         client.wait_for_children(*lease)
         client.enqueue("letters", parent_id=parent.job_id)
-        if fast:
+        if speed == "f":
             client.pop("letters")
         if replayed_wait:
             client.wait_for_children(*lease)
         client.ack(*lease)
         client.pop("letters")
     assert work(client) == "p"
+
+
+def test_a_parent_that_polls_new_children_in_every_run_ends(client, conn):
+    client.enqueue("q", "p")
+    for _ in range(2):
+        (parent,) = client.claim("q", "w")
+        client.enqueue("letters", parent_id=parent.job_id)
+        client.pop("letters")
+        client.ack(parent.job_id, parent.token)
+    assert stored_after(conn, 2) == ""
+    assert scalar(conn, "select count(*) from job_step") == 0
 
 
 def test_a_new_dependent_does_not_make_a_parent_run_again(client):

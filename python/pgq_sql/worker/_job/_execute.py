@@ -16,6 +16,7 @@ from typing import Any
 
 from ...client._waiting import seen_ends
 from ...models import Unreadable
+from ._children import may_decide_rerun
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
 from ._jobs import RunningJob, batch_of, waits_of
@@ -137,7 +138,7 @@ def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) 
                 run_blocking(job._state.steps.finish(job, error, consumer._for_job(job)))
         del error  # its traceback refers to this frame
         run_after_handler(jobs[0])
-    if jobs[0]._state.ended_jobs and is_success(result):
+    if may_decide_rerun(jobs[0]) and is_success(result):
         run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
 
@@ -161,7 +162,7 @@ async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: objec
         del error
         if jobs[0]._state.after_handler is not None and may_await:
             await _in_new_thread(partial(run_after_handler, jobs[0]))
-    if jobs[0]._state.ended_jobs and is_success(result):
+    if may_decide_rerun(jobs[0]) and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()
     return result
 

@@ -150,6 +150,8 @@ class HandlerState:
     """The calls that have recorded failures or retries, which a test repeats after its rollback."""
     after_handler: Callable[[], object] | None = None
     """A blocking function that runs after the middleware has returned, before the settlement."""
+    known_children: int | None = None
+    """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)
     """The jobs whose end the handler has seen."""
     restarted_attempts: bool = False
@@ -212,7 +214,7 @@ class HeldJob(Job):
     _context: WorkerContext | None = field(default=None, compare=False, repr=False)
 
     def __repr__(self) -> str:
-        shown = (f"{one.name}={getattr(self, one.name)!r}" for one in fields(Job))
+        shown = (f"{one.name}={stored_field(self, one.name)!r}" for one in fields(Job))
         return f"{type(self).__qualname__}({', '.join(shown)})"
 
     @property
@@ -226,6 +228,26 @@ class HeldJob(Job):
         This overrides the `keep_done` of the job and its queue. Call it before the ack.
         """
         self._state.keep_done = checked_delay(duration, "duration")
+
+
+_children_slot = vars(Job)["children"]
+
+
+def _read_children(job: HeldJob) -> int | None:
+    """The number of children if all have finished (see `child_results`), otherwise None."""
+    children: int | None = _children_slot.__get__(job)
+    if not isinstance(current_work.get(None), tuple):  # a batch does not run again
+        job._state.known_children = children or 0
+    return children
+
+
+# A handler that reads this field expects another run after the children that it adds.
+HeldJob.children = property(_read_children, _children_slot.__set__)  # type: ignore[misc,assignment]
+
+
+def stored_field(job: Job, name: str) -> Any:
+    """Return a field of a job, without counting as the handler's read of `children`."""
+    return _children_slot.__get__(job) if name == "children" else getattr(job, name)
 
 
 def context_of(job: HeldJob) -> WorkerContext:

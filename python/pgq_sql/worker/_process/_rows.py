@@ -11,13 +11,14 @@ from operator import attrgetter
 from typing import Any
 
 from ...models import Job
+from .._job._held_job import stored_field
 
 Row = list[Any]
 
 _NAMES = [one.name for one in fields(Job)]
 _JSON = [_NAMES.index("payload"), _NAMES.index("headers")]
 _TIMES = [n for n, one in enumerate(fields(Job)) if one.type in (datetime, "datetime")]
-_columns = attrgetter(*_NAMES)
+_columns = attrgetter(*_NAMES[:-1])  # without `children`
 # The first fields of a settlement, in order, with the job's key in place of the job.
 settlement_row = attrgetter(
     "job.key",
@@ -39,7 +40,7 @@ _load_zone = lru_cache(pickle.loads)
 
 def to_row(job: Job) -> Row:
     """Return the row of a job whose JSON values are `Encoded`."""
-    row = list(_columns(job))
+    row = [*_columns(job), stored_field(job, _NAMES[-1])]
     for n in _JSON:
         if row[n] is not None:
             row[n] = row[n].text
