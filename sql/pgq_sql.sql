@@ -19279,8 +19279,8 @@ $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
--- _review_cancelled_job: restores a job that on_dead has cancelled if a failed child or dependency
--- has returned, and ends its retention if they are all deleted.
+-- _review_cancelled_job: restores a job that on_dead has cancelled if its failed children and
+-- dependencies have all returned, and ends its retention if no redrive can restore it.
 --
 -- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
 --         _restore_cancelled_job and _delete_side_rows.
@@ -19301,6 +19301,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   ended done_job;
+  has_returned boolean;
   outcome text;
 begin
   select * into ended from done_job d
@@ -19313,7 +19314,10 @@ begin
       limit 1);
   end if;
 
-  if _cause_has_returned(job_id) then
+  has_returned := _cause_has_returned(job_id);
+  -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
+  -- its row makes the last of several concurrent redrives see the others.
+  if has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null then
     -- The lock keeps the parent from ending after the test for obstacles.
     perform from job j where j.id = ended.parent_id for key share skip locked;
     if not found and exists (select from job j where j.id = ended.parent_id) then
@@ -19341,8 +19345,8 @@ begin
   ended.keep_until := greatest(
     ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
     _cause_kept_until(job_id),
-    -- The obstacle may pass, and the job can then be restored by hand.
-    case when outcome is not null then clock + _keep_without_cause(ended.queue_id) end);
+    -- Whatever has prevented the restore may pass, and the job can then be restored by hand.
+    case when has_returned then clock + _keep_without_cause(ended.queue_id) end);
   if ended.keep_until = _until_cause_ends() then
     return coalesce(outcome, 'unchanged');
   end if;
@@ -19358,7 +19362,7 @@ begin
 end
 $$;
 
-comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if a failed child or dependency has returned, and ends its retention if they are all deleted.';
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it.';
 
 -- _review_cancelled_jobs: calls _review_cancelled_job for these jobs, and then for those that were
 -- cancelled because of a job that it has changed. It makes up to n calls, and defers the others.
@@ -35937,8 +35941,8 @@ comment on function _reconfigure_batch is 'Private: gives those of the given job
 --
 -- Locks:  as _change_dead_batch and _review_dependents. None in a dry run.
 -- Raises: as _change_dead_batch.
--- Notes:  The outcome is null for a dependent that stays cancelled because none of its
---         prerequisites has returned, such as a job behind a duplicate.
+-- Notes:  The outcome is null for a dependent that stays cancelled because one of its
+--         prerequisites has not returned, such as a job behind a duplicate.
 create or replace function _redrive_with_dependents(
   action text,
   filter jsonb,
@@ -35959,6 +35963,7 @@ declare
   member_jobs constant bigint[] := _member_jobs(members);
   changed bigint[];
   returned bigint[];
+  dependents bigint[];
 begin
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
@@ -35972,9 +35977,22 @@ begin
     left join unnest(members, member_jobs) m (id, member_job) using (id));
 
   if dry_run then
+    dependents := _cancelled_dependents(returned, _unpark_batch());
     return query
-    select u.id, coalesce(_restore_obstacle(d.ended, returned), 'restored')
-    from unnest(_cancelled_dependents(returned, _unpark_batch())) u (id),
+    with recursive blocked (id) as (
+      select u.id from unnest(dependents) u (id)
+      where exists (
+        select from link l
+        where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
+          and (not l.child or exists (
+            select from done_job x where x.id = u.id and x.restore_data ? 'on_dead' offset 0))
+        offset 0)
+      union
+      select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
+    )
+    select u.id, case when u.id not in (select b.id from blocked b)
+      then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
+    from unnest(dependents) u (id),
       lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
   else
     return query

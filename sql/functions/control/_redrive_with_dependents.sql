@@ -3,8 +3,8 @@
 --
 -- Locks:  as _change_dead_batch and _review_dependents. None in a dry run.
 -- Raises: as _change_dead_batch.
--- Notes:  The outcome is null for a dependent that stays cancelled because none of its
---         prerequisites has returned, such as a job behind a duplicate.
+-- Notes:  The outcome is null for a dependent that stays cancelled because one of its
+--         prerequisites has not returned, such as a job behind a duplicate.
 create or replace function _redrive_with_dependents(
   action text,
   filter jsonb,
@@ -25,6 +25,7 @@ declare
   member_jobs constant bigint[] := _member_jobs(members);
   changed bigint[];
   returned bigint[];
+  dependents bigint[];
 begin
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
@@ -38,9 +39,22 @@ begin
     left join unnest(members, member_jobs) m (id, member_job) using (id));
 
   if dry_run then
+    dependents := _cancelled_dependents(returned, _unpark_batch());
     return query
-    select u.id, coalesce(_restore_obstacle(d.ended, returned), 'restored')
-    from unnest(_cancelled_dependents(returned, _unpark_batch())) u (id),
+    with recursive blocked (id) as (
+      select u.id from unnest(dependents) u (id)
+      where exists (
+        select from link l
+        where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
+          and (not l.child or exists (
+            select from done_job x where x.id = u.id and x.restore_data ? 'on_dead' offset 0))
+        offset 0)
+      union
+      select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
+    )
+    select u.id, case when u.id not in (select b.id from blocked b)
+      then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
+    from unnest(dependents) u (id),
       lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
   else
     return query

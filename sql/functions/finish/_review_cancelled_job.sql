@@ -1,5 +1,5 @@
--- _review_cancelled_job: restores a job that on_dead has cancelled if a failed child or dependency
--- has returned, and ends its retention if they are all deleted.
+-- _review_cancelled_job: restores a job that on_dead has cancelled if its failed children and
+-- dependencies have all returned, and ends its retention if no redrive can restore it.
 --
 -- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
 --         _restore_cancelled_job and _delete_side_rows.
@@ -20,6 +20,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   ended done_job;
+  has_returned boolean;
   outcome text;
 begin
   select * into ended from done_job d
@@ -32,7 +33,10 @@ begin
       limit 1);
   end if;
 
-  if _cause_has_returned(job_id) then
+  has_returned := _cause_has_returned(job_id);
+  -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
+  -- its row makes the last of several concurrent redrives see the others.
+  if has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null then
     -- The lock keeps the parent from ending after the test for obstacles.
     perform from job j where j.id = ended.parent_id for key share skip locked;
     if not found and exists (select from job j where j.id = ended.parent_id) then
@@ -60,8 +64,8 @@ begin
   ended.keep_until := greatest(
     ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
     _cause_kept_until(job_id),
-    -- The obstacle may pass, and the job can then be restored by hand.
-    case when outcome is not null then clock + _keep_without_cause(ended.queue_id) end);
+    -- Whatever has prevented the restore may pass, and the job can then be restored by hand.
+    case when has_returned then clock + _keep_without_cause(ended.queue_id) end);
   if ended.keep_until = _until_cause_ends() then
     return coalesce(outcome, 'unchanged');
   end if;

@@ -114,6 +114,34 @@ def test_a_cancelled_job_stays_for_its_last_cause_and_its_keep_done(client, conn
     assert stored_after(conn, 30) == ""
 
 
+def test_only_the_last_redrive_restores_a_job(client, conn):
+    a, b = (client.enqueue("q", name).job_id for name in "ab")
+    c = client.enqueue("q", "c", depends_on=[a, b]).job_id
+    client.enqueue("q", "d", depends_on=[c])
+    work(client, fails="ab")
+    query = (
+        "select count(*) from change_jobs('redrive', jsonb_build_object('ids', array[%s]),"
+        " dry_run => true) where outcome = 'restored'"
+    )
+    assert scalar(conn, query, [a]) == 0
+    client.redrive([a])
+    assert (work(client), client.get_job(c).state) == ("a", "cancelled")
+    assert scalar(conn, query, [b]) == 2
+    client.redrive([b])
+    assert work(client) == "bcd"
+
+
+def test_a_parent_with_a_cancelled_child_does_not_hold_its_key_after_a_redrive(client, conn):
+    children = [{"payload": "a"}, {"payload": "b"}]
+    client.enqueue_tree({"queue": "q", "payload": "p", "dedup_key": "k", "children": children})
+    client.cancel(3)
+    assert work(client, fails="a") == "a"
+    client.redrive(queue="q")
+    client.enqueue("q", "n", dedup_key="k")
+    assert sorted(work(client)) == ["a", "n"]
+    assert (stored_after(conn, 13), stored_after(conn, 15)) == ("p", "")
+
+
 def test_the_dependents_of_a_job_that_a_caller_has_cancelled_stay_for_14_days(client, conn):
     dependencies(client)
     client.cancel(1)
