@@ -21,6 +21,7 @@ declare
   clock constant timestamptz := _now();
   ended done_job;
   has_returned boolean;
+  restorable_until timestamptz;
   outcome text;
 begin
   select * into ended from done_job d
@@ -61,14 +62,18 @@ begin
   if ended.keep_until <> _until_cause_ends() then
     return coalesce(outcome, 'unchanged');
   end if;
-  ended.keep_until := greatest(
-    ended.done_at + (ended.restore_data ->> 'keep_done')::interval,
+  restorable_until := greatest(
     _cause_kept_until(job_id),
     -- Whatever has prevented the restore may pass, and the job can then be restored by hand.
     case when has_returned then clock + _keep_without_cause(ended.queue_id) end);
-  if ended.keep_until = _until_cause_ends() then
+  if restorable_until = _until_cause_ends() then
     return coalesce(outcome, 'unchanged');
+  elsif restorable_until is null then
+    -- Like a job that a caller has cancelled, it must now yield its external ids to a new job.
+    ended.restore_data := ended.restore_data - 'cause';
   end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval, restorable_until);
   -- An update would move the row to another partition, which fails a caller that waits for it.
   perform _delete_done_job(job_id);
   if ended.keep_until > clock then

@@ -114,6 +114,18 @@ def test_a_cancelled_job_stays_for_its_last_cause_and_its_keep_done(client, conn
     assert stored_after(conn, 30) == ""
 
 
+@pytest.mark.parametrize("keep_done", [timedelta(0), timedelta(days=2)])
+def test_a_tree_can_be_enqueued_again_after_its_dead_job_is_discarded(client, keep_done):
+    client.alter_queue("q", keep_done=keep_done)
+    middle = {"payload": "m", "children": [{"payload": "a"}, {"payload": "b"}]}
+    root = {"queue": "q", "payload": "p", "options": {"external_id": "p"}, "children": [middle]}
+    client.enqueue_tree(root)
+    assert work(client, fails="b") == "ab"
+    client.discard_dead(queue="q")
+    client.enqueue_tree(root)
+    assert work(client) == "abmp"
+
+
 def test_only_the_last_redrive_restores_a_job(client, conn):
     a, b = (client.enqueue("q", name).job_id for name in "ab")
     c = client.enqueue("q", "c", depends_on=[a, b]).job_id
