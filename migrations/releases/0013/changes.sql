@@ -1459,6 +1459,22 @@ begin
         hint = 'Redrive or discard them, or use force => true. They can then never be redriven.';
   end if;
 
+  -- The index of expiry days has these jobs together. That of the queue has all its history.
+  select format('job %s', d.id) into named_by
+  from (
+    select x.id, x.queue_id from done_job_expiring x
+    where (x.keep_until at time zone 'UTC')::date = (_until_cause_ends() at time zone 'UTC')::date
+    offset 0
+  ) d
+  where d.queue_id = target.id
+  limit 1;
+  if found then
+    raise exception 'the queue has cancelled jobs that a redrive would restore'
+      using errcode = 'JQ004',
+        detail = format('%s of queue "%s"', named_by, target.name),
+        hint = 'Redrive or discard the dead jobs that they waited for, or use force => true.';
+  end if;
+
   select format('schedule "%s"', o.schedule) into named_by
   from schedule_option o
   where o.options #>> '{on_failure,queue}' = target.name
@@ -1487,7 +1503,7 @@ begin
 end
 $$;
 
-comment on function _check_stranded_work is 'Private: rejects the drop of a queue that has dead jobs, which could then never be redriven, or that an on_failure names.';
+comment on function _check_stranded_work is 'Private: rejects the drop of a queue that has dead jobs or jobs that a death has cancelled, which could then never return, or that an on_failure names.';
 
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
@@ -11265,7 +11281,8 @@ name. A queue cannot be dropped while it is the `dead_letter_queue` of another.
 Arguments:
   queue: The name of the queue.
   force: Whether to delete the live jobs, including running ones. If false, the queue must have no
-    live or dead jobs, and no `on_failure` of a schedule or an unfinished job may name it.
+    live or dead jobs, and none that a redrive would restore. No `on_failure` of a schedule or an
+    unfinished job may name it.
 
 Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 

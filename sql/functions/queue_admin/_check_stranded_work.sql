@@ -1,5 +1,5 @@
--- _check_stranded_work: rejects the drop of a queue that has dead jobs, which could then never be
--- redriven, or that an on_failure names.
+-- _check_stranded_work: rejects the drop of a queue that has dead jobs or jobs that a death has
+-- cancelled, which could then never return, or that an on_failure names.
 --
 -- Locks:  none.
 -- Raises: JQ004.
@@ -23,6 +23,22 @@ begin
       using errcode = 'JQ004',
         detail = format('queue "%s"', target.name),
         hint = 'Redrive or discard them, or use force => true. They can then never be redriven.';
+  end if;
+
+  -- The index of expiry days has these jobs together. That of the queue has all its history.
+  select format('job %s', d.id) into named_by
+  from (
+    select x.id, x.queue_id from done_job_expiring x
+    where (x.keep_until at time zone 'UTC')::date = (_until_cause_ends() at time zone 'UTC')::date
+    offset 0
+  ) d
+  where d.queue_id = target.id
+  limit 1;
+  if found then
+    raise exception 'the queue has cancelled jobs that a redrive would restore'
+      using errcode = 'JQ004',
+        detail = format('%s of queue "%s"', named_by, target.name),
+        hint = 'Redrive or discard the dead jobs that they waited for, or use force => true.';
   end if;
 
   select format('schedule "%s"', o.schedule) into named_by

@@ -35,7 +35,8 @@ name. A queue cannot be dropped while it is the `dead_letter_queue` of another.
 Arguments:
   queue: The name of the queue.
   force: Whether to delete the live jobs, including running ones. If false, the queue must have no
-    live or dead jobs, and no `on_failure` of a schedule or an unfinished job may name it.
+    live or dead jobs, and none that a redrive would restore. No `on_failure` of a schedule or an
+    unfinished job may name it.
 
 Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(11);
+select plan(14);
 
 select create_queue(name) from unnest('{q,refunds,letters}'::text[]) name;
 select create_queue('routed', dead_letter_queue => 'letters');
@@ -14,6 +14,16 @@ select dead_letter_job(job_id) from jobs;
 select is(drop_queue('q', force => true), 0::bigint, 'force drops the queue');
 select create_queue('q');
 select is(drop_queue('q'), 0::bigint, 'the dead jobs of an earlier queue of that name do not count');
+
+select create_queue(name) from unnest('{charge,ship,other}'::text[]) name;
+select job_id as charge from enqueue('charge') \gset
+select enqueue('ship', depends_on => array[:charge]), dead_letter_job(:charge);
+select count(*) from claim('ship', 'w');
+select throws_ok($$ select drop_queue('ship') $$, 'JQ004',
+  'the queue has cancelled jobs that a redrive would restore', 'a job that a death has cancelled');
+select is(drop_queue('other'), 0::bigint, 'which counts only in its own queue');
+select discard_dead(array[:charge]);
+select is(drop_queue('ship'), 0::bigint, 'and only while the dead job is stored');
 
 create function pg_temp.refuses(what text) returns text language sql as $$
   select throws_ok('select drop_queue(''refunds'')', 'JQ004', 'the queue receives follow-up jobs',
