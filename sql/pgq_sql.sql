@@ -578,8 +578,8 @@ set local pgq_install.added_functions = '{
 "_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
 "_retry_unparks(bigint,integer)", "_review_cancelled_job(bigint)",
 "_review_cancelled_jobs(bigint[],integer)", "_review_dependents(bigint[])",
-"_review_within_budget(bigint[])", "_revoke_reads(regrole,text,text[])", "_role_capabilities()",
-"_rollout_period()",
+"_review_next_dependents(bigint,bigint,bigint)", "_review_within_budget(bigint[])",
+"_revoke_reads(regrole,text,text[])", "_role_capabilities()", "_rollout_period()",
 "_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
 "_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)",
 "_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
@@ -1328,7 +1328,8 @@ comment on column throttle.counted is 'Number of starts in each bucket.';
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
 -- therefore retries once a second. Rows are never updated, and the table is usually empty.
 --
--- A row with only a job_id also makes maintenance review that job; see _defer_reviews.
+-- A row with only a job_id also makes maintenance review that job; see _defer_reviews. With a
+-- negative first id, it reviews the job's dependents; see _review_next_dependents.
 create table passed_over (
   queue_id bigint not null,
   group_key text collate "C",
@@ -5479,6 +5480,7 @@ begin
     '_review_cancelled_job(bigint)',
     '_review_cancelled_jobs(bigint[],integer)',
     '_review_dependents(bigint[])',
+    '_review_next_dependents(bigint,bigint,bigint)',
     '_review_within_budget(bigint[])',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
@@ -19426,6 +19428,42 @@ $$;
 
 comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.';
 
+-- _review_next_dependents: reviews as many dependents of a deleted job as one maintenance task
+-- allows, beginning at first_id, and defers the others. Returns the number of links read.
+--
+-- Locks:  as _review_within_budget.
+-- Raises: nothing.
+-- Notes:  One row of passed_over covers all the others. It has the negated id of the first.
+create or replace function _review_next_dependents(queue_id bigint, job_id bigint, first_id bigint)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  n constant integer := _unpark_batch() / _cost_of_review();
+  ids constant bigint[] := array(
+    select l.job_id from link l
+    where l.on_id = job_id and l.on_id > 0 and l.job_id >= first_id
+    order by l.on_id, l.job_id
+    limit n + 1);
+begin
+  if cardinality(ids) > n then
+    insert into passed_over (queue_id, job_id, group_key)
+    values (queue_id, job_id, (-ids[n + 1])::text);
+  end if;
+  perform _review_within_budget(ids[1:n]);
+  return cardinality(ids[1:n]);
+end
+$$;
+
+comment on function _review_next_dependents is 'Private: reviews as many dependents of a deleted job as one maintenance task allows, beginning at first_id, and defers the others. Returns the number of links read.';
+
 -- _review_within_budget: calls _review_cancelled_jobs for maintenance.
 --
 -- Locks:  as _review_cancelled_jobs.
@@ -19639,7 +19677,8 @@ comment on function _undo_wait_times is 'Private: returns cancelled jobs for the
 -- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
 --         an import, or one stored before release 0003, has no first id and covers all dependents.
---         So does a row of _defer_reviews, which names a cancelled job.
+--         So does a row of _defer_reviews, which names a cancelled job. A row with a negative
+--         first id is for _review_next_dependents.
 --         The budget is charged for the unparked jobs, but at least for a quarter of the links.
 create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
 returns bigint
@@ -19671,6 +19710,13 @@ begin
     for update skip locked
   loop
     delete from passed_over p where p.ctid = batch.ctid;
+    processed := processed + 1;
+    if batch.first_id < 0 then
+      allowed := allowed
+        - _cost_of_review() * _review_next_dependents(queue_id, batch.job_id, -batch.first_id);
+      exit when allowed <= 0;
+      continue;
+    end if;
     select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
       bool_or(j.is_own and j.is_waiting)
     into links, dependents, any_waiting
@@ -19693,7 +19739,6 @@ begin
       to_review := to_review || batch.job_id;
       cost := cost + _cost_of_review();
     end if;
-    processed := processed + 1;
     allowed := allowed - cost::integer;
     exit when allowed <= 0;
   end loop;
@@ -28576,6 +28621,7 @@ as $$
 declare
   allowed constant record := _budget_left('dead');
   bytes bigint;
+  has_many_dependents boolean;
 begin
   if coalesce(cardinality(ids), 0) = 0 then
     return 0::bigint;
@@ -28595,10 +28641,21 @@ begin
   if ids is null then
     return 0::bigint;
   end if;
+  has_many_dependents := exists (
+    select from link l where l.on_id = any (ids) and l.on_id > 0 offset _unpark_batch());
+  if has_many_dependents then
+    -- Later calls read the links in batches; see _review_next_dependents.
+    insert into passed_over (queue_id, job_id, group_key)
+    select d.queue_id, d.id, '-1' from dead_job d
+    where d.id = any (ids)
+      and exists (select from link l where l.on_id = d.id and l.on_id > 0 offset 0);
+  end if;
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
-  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  if not has_many_dependents then
+    perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  end if;
   return cardinality(ids)::bigint;
 end
 $$;

@@ -4,7 +4,8 @@
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
 -- therefore retries once a second. Rows are never updated, and the table is usually empty.
 --
--- A row with only a job_id also makes maintenance review that job; see _defer_reviews.
+-- A row with only a job_id also makes maintenance review that job; see _defer_reviews. With a
+-- negative first id, it reviews the job's dependents; see _review_next_dependents.
 create table passed_over (
   queue_id bigint not null,
   group_key text collate "C",

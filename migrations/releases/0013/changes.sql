@@ -2215,6 +2215,7 @@ as $$
 declare
   allowed constant record := _budget_left('dead');
   bytes bigint;
+  has_many_dependents boolean;
 begin
   if coalesce(cardinality(ids), 0) = 0 then
     return 0::bigint;
@@ -2234,10 +2235,21 @@ begin
   if ids is null then
     return 0::bigint;
   end if;
+  has_many_dependents := exists (
+    select from link l where l.on_id = any (ids) and l.on_id > 0 offset _unpark_batch());
+  if has_many_dependents then
+    -- Later calls read the links in batches; see _review_next_dependents.
+    insert into passed_over (queue_id, job_id, group_key)
+    select d.queue_id, d.id, '-1' from dead_job d
+    where d.id = any (ids)
+      and exists (select from link l where l.on_id = d.id and l.on_id > 0 offset 0);
+  end if;
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
-  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  if not has_many_dependents then
+    perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  end if;
   return cardinality(ids)::bigint;
 end
 $$;
@@ -5450,6 +5462,7 @@ begin
     '_review_cancelled_job(bigint)',
     '_review_cancelled_jobs(bigint[],integer)',
     '_review_dependents(bigint[])',
+    '_review_next_dependents(bigint,bigint,bigint)',
     '_review_within_budget(bigint[])',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
@@ -7601,6 +7614,36 @@ $$;
 
 comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.';
 
+create or replace function _review_next_dependents(queue_id bigint, job_id bigint, first_id bigint)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  n constant integer := _unpark_batch() / _cost_of_review();
+  ids constant bigint[] := array(
+    select l.job_id from link l
+    where l.on_id = job_id and l.on_id > 0 and l.job_id >= first_id
+    order by l.on_id, l.job_id
+    limit n + 1);
+begin
+  if cardinality(ids) > n then
+    insert into passed_over (queue_id, job_id, group_key)
+    values (queue_id, job_id, (-ids[n + 1])::text);
+  end if;
+  perform _review_within_budget(ids[1:n]);
+  return cardinality(ids[1:n]);
+end
+$$;
+
+comment on function _review_next_dependents is 'Private: reviews as many dependents of a deleted job as one maintenance task allows, beginning at first_id, and defers the others. Returns the number of links read.';
+
 create or replace function _review_within_budget(ids bigint[])
 returns void
 language plpgsql
@@ -9654,6 +9697,13 @@ begin
     for update skip locked
   loop
     delete from passed_over p where p.ctid = batch.ctid;
+    processed := processed + 1;
+    if batch.first_id < 0 then
+      allowed := allowed
+        - _cost_of_review() * _review_next_dependents(queue_id, batch.job_id, -batch.first_id);
+      exit when allowed <= 0;
+      continue;
+    end if;
     select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
       bool_or(j.is_own and j.is_waiting)
     into links, dependents, any_waiting
@@ -9676,7 +9726,6 @@ begin
       to_review := to_review || batch.job_id;
       cost := cost + _cost_of_review();
     end if;
-    processed := processed + 1;
     allowed := allowed - cost::integer;
     exit when allowed <= 0;
   end loop;

@@ -17,6 +17,7 @@ as $$
 declare
   allowed constant record := _budget_left('dead');
   bytes bigint;
+  has_many_dependents boolean;
 begin
   if coalesce(cardinality(ids), 0) = 0 then
     return 0::bigint;
@@ -36,10 +37,21 @@ begin
   if ids is null then
     return 0::bigint;
   end if;
+  has_many_dependents := exists (
+    select from link l where l.on_id = any (ids) and l.on_id > 0 offset _unpark_batch());
+  if has_many_dependents then
+    -- Later calls read the links in batches; see _review_next_dependents.
+    insert into passed_over (queue_id, job_id, group_key)
+    select d.queue_id, d.id, '-1' from dead_job d
+    where d.id = any (ids)
+      and exists (select from link l where l.on_id = d.id and l.on_id > 0 offset 0);
+  end if;
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
-  perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  if not has_many_dependents then
+    perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  end if;
   return cardinality(ids)::bigint;
 end
 $$;

@@ -5,7 +5,8 @@
 -- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
 --         an import, or one stored before release 0003, has no first id and covers all dependents.
---         So does a row of _defer_reviews, which names a cancelled job.
+--         So does a row of _defer_reviews, which names a cancelled job. A row with a negative
+--         first id is for _review_next_dependents.
 --         The budget is charged for the unparked jobs, but at least for a quarter of the links.
 create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
 returns bigint
@@ -37,6 +38,13 @@ begin
     for update skip locked
   loop
     delete from passed_over p where p.ctid = batch.ctid;
+    processed := processed + 1;
+    if batch.first_id < 0 then
+      allowed := allowed
+        - _cost_of_review() * _review_next_dependents(queue_id, batch.job_id, -batch.first_id);
+      exit when allowed <= 0;
+      continue;
+    end if;
     select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
       bool_or(j.is_own and j.is_waiting)
     into links, dependents, any_waiting
@@ -59,7 +67,6 @@ begin
       to_review := to_review || batch.job_id;
       cost := cost + _cost_of_review();
     end if;
-    processed := processed + 1;
     allowed := allowed - cost::integer;
     exit when allowed <= 0;
   end loop;

@@ -122,6 +122,7 @@ begin
     '_review_cancelled_job(bigint)',
     '_review_cancelled_jobs(bigint[],integer)',
     '_review_dependents(bigint[])',
+    '_review_next_dependents(bigint,bigint,bigint)',
     '_review_within_budget(bigint[])',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',

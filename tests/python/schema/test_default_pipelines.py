@@ -195,6 +195,24 @@ def test_maintenance_handles_the_dependents_beyond_one_batch(client, conn, finis
     assert scalar(conn, "select count(*) from jobs") == (1150 if finish == "redrive" else 0)
 
 
+def test_a_purge_does_not_read_all_the_dependents_of_a_dead_job(client, conn):
+    def count(table):
+        return scalar(conn, f"select count(*) from {table}")
+
+    first = client.enqueue("q", "a").job_id
+    client.enqueue_many("q", ["b"] * 1150, depends_on=[first])
+    client.dead_letter_job(first)
+    while count("done_job") < 1150:
+        assert client.claim("q", "w", 1000) == []
+    client.alter_queue("q", keep_dead=timedelta(days=1))
+    set_clock(conn, "clock_timestamp()", 2 * 86400)
+    conn.execute("select sweep_queue('q')")
+    assert (count("dead_job"), count("passed_over")) == (0, 1)
+    for _ in range(12):
+        conn.execute("select sweep_queue('q')")
+    assert (count("done_job"), count("passed_over"), count("link")) == (0, 0, 0)
+
+
 @pytest.mark.parametrize("holder", ["history", "dedup key"])
 def test_maintenance_restores_a_job_once_it_is_not_locked(client, conn, connect, holder):
     a = client.enqueue("q", "a").job_id
