@@ -132,7 +132,7 @@ def test_only_the_last_redrive_restores_a_job(client, conn):
     client.enqueue("q", "d", depends_on=[c])
     work(client, fails="ab")
     query = (
-        "select count(*) from change_jobs('redrive', jsonb_build_object('ids', array[%s]),"
+        "select count(*) from change_jobs('redrive', jsonb_build_object('ids', %s::int[]),"
         " dry_run => true) where outcome = 'restored'"
     )
     assert scalar(conn, query, [a]) == 0

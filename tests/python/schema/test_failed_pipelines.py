@@ -118,7 +118,7 @@ def test_dependents_that_cannot_return_are_reported(client):
     d = client.enqueue("other", "d", depends_on=[a]).job_id
     client.dead_letter_job(a)
     assert (work(client), client.claim("other", "w")) == ("", [])
-    client.drop_queue("other")
+    client.drop_queue("other", force=True)
     client.enqueue("q", "n", dedup_key="k")
     expected = {a: "redriven", b: "duplicate", c: "skipped", d: "queue dropped"}
     assert resume(client, a) == expected
