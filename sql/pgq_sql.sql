@@ -253,7 +253,8 @@ set local pgq_install.added_functions = '{
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
-"_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_sweep(text,integer)",
+"_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_move()",
+"_begin_sweep(text,integer)",
 "_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
 "_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
 "_bucket_is_free(bigint,timestamp with time zone)",
@@ -5380,6 +5381,7 @@ begin
     '_advice_state()',
     '_await_predecessor(bigint,bigint)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_begin_move()',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
@@ -19813,7 +19815,8 @@ begin
   if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
     r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
     if _duration_option(item, 'dedup_for') is not null then
-      r.dedup_for := item ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+      -- As written, because _check_alignment rejects months.
+      r.dedup_for := (item ->> 'dedup_for')::interval;
     end if;
     r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
       case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
@@ -21734,7 +21737,8 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    a.dedup_for := options ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+    -- As written, because _check_alignment rejects months.
+    a.dedup_for := (options ->> 'dedup_for')::interval;
     -- The queue of on_failure is in the database that receives the job.
     perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
     if options -> 'on_failure' <> 'null' then
@@ -31171,6 +31175,26 @@ Example:
   -- t
 $comment$;
 
+-- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  As a subquery, this rare test would be set up in each execution of its caller.
+create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _open_waits(job_id) w
+    where w.deadline is null and _is_due_by_wait(run_at, w.created_at, null));
+end
+$$;
+
+comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
+
 -- _letter_options: returns the options of the job that a dead letter describes, or null if the
 -- payload is not that of a dead letter.
 --
@@ -32014,6 +32038,49 @@ Example:
   select pgq_sql.shard_number();
   -- 0
 $comment$;
+
+-- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
+--         A wait without a deadline ends the search in its lane, which keeps the work bounded.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _first_due_at(target queue, clock timestamptz)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select least((
+    select s.due_at from schedule s
+    where s.queue = target.name and s.due_at < 'infinity'
+    order by s.due_at
+    limit 1
+  ), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not _waits_without_deadline(first_job.id, first_job.run_at) end
+  ))
+$$;
+
+comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
 
 -- _argument_forms: returns an array of the JSON values that the text of a search stands for: the
 -- string, and the number or boolean with that spelling.
@@ -39211,6 +39278,18 @@ $$;
 
 comment on function _apply_import is 'Private: imports and deletes the rows of import_line. Returns the result of import_jobs.';
 
+-- _begin_move: makes _is_moving true until the transaction ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _begin_move()
+returns text
+language sql
+volatile
+return set_config(_setting_name('move'), 'on', true);
+
+comment on function _begin_move is 'Private: makes _is_moving true until the transaction ends.';
+
 -- _check_import: checks that the records of an import are complete and consistent with each other.
 --
 -- Locks:  none.
@@ -39339,7 +39418,7 @@ begin
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
-  perform set_config(_setting_name('move'), 'on', true);  -- For _is_moving.
+  perform _begin_move();
   return ids;
 end
 $$;
@@ -47613,26 +47692,6 @@ return pg_snapshot_xmax(pg_current_snapshot())::text::bigint;
 
 comment on function _ended_transactions is 'Private: returns a number that grows by about one for each writing transaction that ends on the server.';
 
--- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  As a subquery, this rare test would be set up in each execution of its caller.
-create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from _open_waits(job_id) w
-    where w.deadline is null and _is_due_by_wait(run_at, w.created_at, null));
-end
-$$;
-
-comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
-
 -- _has_late_jobs: returns whether a producer that has ended has left a job below a head of a queue.
 --
 -- Locks:  as _bucket_is_free.
@@ -48456,49 +48515,6 @@ stable
 return _advice_lock_key('sampling', interval_number);
 
 comment on function _sampling_lock_key is 'Private: returns the key of the advisory lock that selects one consumer to read pg_locks in the interval with this number.';
-
--- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
---         A wait without a deadline ends the search in its lane, which keeps the work bounded.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _first_due_at(target queue, clock timestamptz)
-returns setof timestamptz
-language sql
-stable
-as $$
-  select least((
-    select s.due_at from schedule s
-    where s.queue = target.name and s.due_at < 'infinity'
-    order by s.due_at
-    limit 1
-  ), (
-    select min(first_job.run_at)
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot()
-          or j.run_at > clock
-          or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and case when first_job.run_at < clock + interval '50 years' then true
-        else not _waits_without_deadline(first_job.id, first_job.run_at) end
-  ))
-$$;
-
-comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
 
 -- _polling_lock_key: returns the key of the advisory lock with which one consumer asks all
 -- consumers of the installation to poll.

@@ -189,7 +189,8 @@ begin
   if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
     r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
     if _duration_option(item, 'dedup_for') is not null then
-      r.dedup_for := item ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+      -- As written, because _check_alignment rejects months.
+      r.dedup_for := (item ->> 'dedup_for')::interval;
     end if;
     r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
       case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
@@ -575,6 +576,14 @@ end
 $$;
 
 comment on function _begin_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _run_claim needs to lease the jobs.';
+
+create or replace function _begin_move()
+returns text
+language sql
+volatile
+return set_config(_setting_name('move'), 'on', true);
+
+comment on function _begin_move is 'Private: makes _is_moving true until the transaction ends.';
 
 create or replace function _begin_wait(
   job_id bigint,
@@ -1138,7 +1147,7 @@ begin
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
-  perform set_config(_setting_name('move'), 'on', true);  -- For _is_moving.
+  perform _begin_move();
   return ids;
 end
 $$;
@@ -5362,6 +5371,7 @@ begin
     '_advice_state()',
     '_await_predecessor(bigint,bigint)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_begin_move()',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',
@@ -11743,7 +11753,8 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    a.dedup_for := options ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+    -- As written, because _check_alignment rejects months.
+    a.dedup_for := (options ->> 'dedup_for')::interval;
     -- The queue of on_failure is in the database that receives the job.
     perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
     if options -> 'on_failure' <> 'null' then

@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {mark, share row exclusive}, {throttle, comment}, {group_throttle, comment},
+    {mark, comment}, {throttle, comment}, {group_throttle, comment},
     {queue, share row exclusive}, {given_retry_limit, comment}}');
 end $$;
 
@@ -13,7 +13,9 @@ using queue q
 where q.version = g.version and q.retry_max_delay <> '5 min' and not _is_subscriber();
 
 -- Release 0012 would never delete the recovery cursors, which have the lowest ids.
-delete from mark where lane_id < -(2 ^ 62)::bigint;
+delete from mark
+where ctid = any (array(
+  select m.ctid from mark m where m.lane_id < -(2 ^ 62)::bigint for update skip locked));
 
 create or replace function _link_committed()
 returns trigger

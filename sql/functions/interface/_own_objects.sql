@@ -22,6 +22,7 @@ begin
     '_advice_state()',
     '_await_predecessor(bigint,bigint)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_begin_move()',
     '_cancel_if_queued(bigint)',
     '_cancel_superseded(bigint[],text[])',
     '_cancelled_for(bigint[])',

@@ -35,7 +35,8 @@ begin
   if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
     r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
     if _duration_option(item, 'dedup_for') is not null then
-      r.dedup_for := item ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+      -- As written, because _check_alignment rejects months.
+      r.dedup_for := (item ->> 'dedup_for')::interval;
     end if;
     r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
       case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);

@@ -36,7 +36,8 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    a.dedup_for := options ->> 'dedup_for';  -- As written, because _check_alignment rejects months.
+    -- As written, because _check_alignment rejects months.
+    a.dedup_for := (options ->> 'dedup_for')::interval;
     -- The queue of on_failure is in the database that receives the job.
     perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
     if options -> 'on_failure' <> 'null' then

@@ -34,7 +34,7 @@ begin
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
-  perform set_config(_setting_name('move'), 'on', true);  -- For _is_moving.
+  perform _begin_move();
   return ids;
 end
 $$;
