@@ -36,7 +36,7 @@ def test_actions(dsn, conn):
     assert pgq_json(dsn, "discard", *odd, "--yes") == {"discarded": 1}
     assert "Cancel 2 jobs?" in pgq(dsn, "cancel", *odd, fails=True).err
     assert pgq_json(dsn, "cancel", *odd, "--yes") == {"cancelled": 2}
-    assert [job["job_id"] for job in pgq_json(dsn, "jobs")] == [2, 4]
+    assert [job["job_id"] for job in pgq_json(dsn, "jobs", "--state", "cancelled")] == [1, 3]
 
 
 def test_task_names(dsn, conn):

@@ -59,7 +59,7 @@ def test_each_error_group_selects_the_jobs_that_it_counts(client):
 def test_ids_and_parent_id(client, conn):
     client.create_queue("parents")
     client.create_queue("q", max_attempts=1)
-    parent = client.enqueue("parents", {}).job_id
+    parent = client.enqueue("parents", {}, on_dead="run").job_id
     other = client.enqueue("q", {}, priority=-1).job_id
     query = (
         "select e.job_id from generate_series(1, 300) g,"

@@ -50,7 +50,7 @@ def test_a_new_queue_gets_the_settings_and_starts(client, lines, target):
     assert (counts["group_setting"], counts["group_starts"]) == (4, 1)
     assert target.group_settings() == client.group_settings()
     (queue,) = (each for each in map(json.loads, target.export_jobs()) if each.get("current"))
-    assert (queue["group_limit"], queue["options"]) == (UNLIMITED, OPTIONS)
+    assert (queue["group_limit"], queue["options"]) == (UNLIMITED, OPTIONS | {"max_crashes": 6})
     assert pop(target) == []
     target.resume_group("q", "paused")
     assert pop(target) == [0, 1]

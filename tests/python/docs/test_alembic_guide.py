@@ -302,7 +302,8 @@ def test_the_schema_is_removed_only_without_live_and_dead_jobs(project, database
 
 
 def test_a_colon_without_a_space_is_a_parameter(project, database):
-    write_environment(project / "app", CONFIGURE, QUEUES.replace(": 6", ":6"))
+    options = """'mails', options => '{\\"max_backlog\\":6}')"""
+    write_environment(project / "app", CONFIGURE, QUEUES.replace("'mails')", options, 1))
 
     failed = alembic(database, "upgrade", "head", cwd=project, fails=True)
 

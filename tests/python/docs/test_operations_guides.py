@@ -41,7 +41,7 @@ def test_a_call_overrides_its_task_and_a_task_its_queue(hooks, client, conn):
     client.enqueue("webhooks", {})
 
     jobs = conn.execute("select max_attempts from pgq_sql.jobs order by job_id").fetchall()
-    assert jobs == [(19,), (15,), (42,), (22,)]
+    assert jobs == [(19,), (15,), (102,), (22,)]
 
 
 def test_the_task_dead_letters_a_malformed_url(hooks, client):

@@ -97,5 +97,5 @@ def test_a_redriven_child_does_not_ship_a_refunded_order(client, in_stock):
     client.redrive(queue="default")
     drain(client, tasks)
 
-    expected = (["ship"], 1, None) if in_stock else (["refund"], 2, "dead")
+    expected = (["ship"], 1, "done") if in_stock else (["refund"], 2, "dead")
     assert (effects, len(reservations), job.status()) == expected

@@ -92,7 +92,8 @@ class Installation:
                 assert scalar(worker, "select ack(%s, %s)", job_id, token) == "acked"
             worker.execute("select sweep()")
             assert "schedule" not in tables_with_job_ids(conn)
-            assert scalar(conn, "select array_agg(finding) from doctor()") == ["unlogged storage"]
+            findings = scalar(conn, "select array_agg(finding) from doctor()")
+            assert findings == ["jobs are dying", "unlogged storage"]
             conn.execute("select resume_schedule('often')")
             wait_until(lambda: restore.claim(worker, "ticks"))
 

@@ -350,12 +350,11 @@ def test_prepared_statements_succeed_after_the_migration(
     for number, statement in enumerate(statements):
         conn.execute(f"prepare s{number} as {statement}".encode())
 
-    def returns_rows() -> list[bool]:
-        return [any(column(conn, f"execute s{number}")) for number in range(len(statements))]
+    def returns_rows() -> list[tuple[str, bool]]:
+        return [(one, any(column(conn, f"execute s{n}"))) for n, one in enumerate(statements)]
 
+    conn.execute("""select alter_queue('q', options => '{"max_crashes": 6}')""")
     before = returns_rows()
-    # The upgrade would give a queue with the former default retries an option.
-    conn.execute("select alter_queue(queue, max_attempts => 9) from queues")
     migrate(session(), end)
     assert returns_rows() == before
 

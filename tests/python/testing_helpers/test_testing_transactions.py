@@ -49,7 +49,7 @@ def url(dsn, driver):
 def client(database):
     """A client with the queue `q`. Nothing that the test does may be committed."""
     with Client(database) as client, psycopg.connect(database, autocommit=True) as outside:
-        client.create_queue("q", max_attempts=2, **LATE_RETRY)
+        client.create_queue("q", max_attempts=2, keep_done=timedelta(0), **LATE_RETRY)
         outside.execute("create table notes (n int primary key)")
         yield client
         assert client.list_jobs() == []

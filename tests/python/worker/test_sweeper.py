@@ -37,7 +37,7 @@ def prompt_sweeps(sweeps, monkeypatch):
 
 def add_old_dead_jobs(client, conn, count):
     """Add dead jobs past their retention to a queue that has no consumer."""
-    client.create_queue("unserved")
+    client.create_queue("unserved", keep_dead=HOUR)
     client.enqueue_many("unserved", [None] * count)
     conn.execute(
         "select pgq_sql.dead_letter(c.job_id, c.token) from pgq_sql.claim('unserved', 'w', %s) c",

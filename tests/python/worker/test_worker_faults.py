@@ -216,10 +216,8 @@ class TestSessions:
         caplog.set_level(logging.INFO, "pgq_sql.worker")
         with running(Worker(client, {"q": record})):
             record.wait(1)
-            wait_until(lambda: len(messages(caplog.records, logging.INFO)) == 2)
+            wait_until(lambda: "database available again after" in caplog.text)
         assert len(messages(caplog.records, logging.WARNING)) == 1
-        _, message = messages(caplog.records, logging.INFO)
-        assert message.startswith("database available again after")
 
     def test_stops_during_outage(self, tmp_path):
         with Client(f"host={tmp_path}") as client:

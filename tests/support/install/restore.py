@@ -189,4 +189,4 @@ def assert_queues_work(conn: Connection, worker: str, before: Before) -> None:
     assert scalar(conn, "select create_queue('new') and alter_queue('q', max_attempts => 9)")
     assert scalar(conn, "select count(*) = count(distinct id) from queue where current")
     scalar(conn, "select count(*) from sweep()")
-    assert scalar(conn, "select count(*) from done_jobs") == 2 + 3
+    assert scalar(conn, "select count(*) from done_jobs where queue = 'q'") == 2 + 3
