@@ -468,7 +468,8 @@ set local pgq_install.added_functions = '{
 "_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
 "_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
 "_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
-"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)",
+"_lock_named_predecessor(bigint,bigint)", "_lock_oldest_dead_jobs(text,integer,bigint[])",
+"_lock_queue_table(boolean)",
 "_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)",
 "_locks_left()", "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
@@ -5443,6 +5444,7 @@ begin
     '_latest_failures(bigint,integer)',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_named_predecessor(bigint,bigint)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
     '_maintenance_is_pausing(bigint)',
@@ -20597,6 +20599,36 @@ $$;
 
 comment on function _link_request is 'Private: gives new jobs the parent, dependencies and on_dead of their request.';
 
+-- _lock_named_predecessor: locks the predecessor of a job that is being replaced, if the job has
+-- named it in depends_on.
+--
+-- Locks:  the predecessor's row FOR KEY SHARE.
+-- Raises: nothing.
+-- Notes:  A job that fails is locked before its ordinary links. The replacement deletes such a link
+--         and its commit locks the predecessor, which would be the opposite order.
+create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (
+    select from link l
+    where l.job_id = _lock_named_predecessor.job_id and -l.on_id = -predecessor_id
+      and not _is_predecessor_link(l.child, l.result))
+  then
+    perform from job j where j.id = predecessor_id for key share;
+  end if;
+end
+$$;
+
+comment on function _lock_named_predecessor is 'Private: locks the predecessor of a job that is being replaced, if the job has named it in depends_on.';
+
 -- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
 --
 -- Locks:  as _supersede for a job that yields the id; a free external id. Waits for another
@@ -20748,8 +20780,8 @@ comment on function _outbox_request is 'Private: returns the request that the ar
 -- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
 -- job's id, which stays the same.
 --
--- Locks:  as _register_producer, then a predecessor that the job named in depends_on (FOR KEY
---         SHARE), then as _link_request and _await_predecessor, then as _unpark_group_jobs.
+-- Locks:  as _register_producer, _lock_named_predecessor, _link_request, _await_predecessor and
+--         _unpark_group_jobs, in this order.
 -- Raises: as _link_request and _await_predecessor.
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
@@ -20791,14 +20823,8 @@ begin
   then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
-  -- A job that fails is locked before its ordinary links. _link_request deletes such a link, and
-  -- the commit locks the predecessor, which would be the opposite order.
-  if predecessor_id is not null and exists (
-    select from link l
-    where l.job_id = replaced.id and -l.on_id = -predecessor_id
-      and not _is_predecessor_link(l.child, l.result))
-  then
-    perform from job j where j.id = predecessor_id for key share;
+  if predecessor_id is not null then
+    perform _lock_named_predecessor(replaced.id, predecessor_id);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then

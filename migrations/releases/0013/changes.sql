@@ -4658,6 +4658,29 @@ $$;
 
 comment on function _link_predecessor is 'Private: links the job of a request to the live job whose dedup key it has taken.';
 
+create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (
+    select from link l
+    where l.job_id = _lock_named_predecessor.job_id and -l.on_id = -predecessor_id
+      and not _is_predecessor_link(l.child, l.result))
+  then
+    perform from job j where j.id = predecessor_id for key share;
+  end if;
+end
+$$;
+
+comment on function _lock_named_predecessor is 'Private: locks the predecessor of a job that is being replaced, if the job has named it in depends_on.';
+
 create or replace function _lock_recoverable_jobs(
   lane_id bigint,
   bounds mark,
@@ -5433,6 +5456,7 @@ begin
     '_latest_failures(bigint,integer)',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_named_predecessor(bigint,bigint)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
     '_maintenance_is_pausing(bigint)',
@@ -6932,14 +6956,8 @@ begin
   then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
-  -- A job that fails is locked before its ordinary links. _link_request deletes such a link, and
-  -- the commit locks the predecessor, which would be the opposite order.
-  if predecessor_id is not null and exists (
-    select from link l
-    where l.job_id = replaced.id and -l.on_id = -predecessor_id
-      and not _is_predecessor_link(l.child, l.result))
-  then
-    perform from job j where j.id = predecessor_id for key share;
+  if predecessor_id is not null then
+    perform _lock_named_predecessor(replaced.id, predecessor_id);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then

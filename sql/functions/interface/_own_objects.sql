@@ -84,6 +84,7 @@ begin
     '_latest_failures(bigint,integer)',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_named_predecessor(bigint,bigint)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
     '_maintenance_is_pausing(bigint)',

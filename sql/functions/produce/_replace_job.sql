@@ -1,8 +1,8 @@
 -- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
 -- job's id, which stays the same.
 --
--- Locks:  as _register_producer, then a predecessor that the job named in depends_on (FOR KEY
---         SHARE), then as _link_request and _await_predecessor, then as _unpark_group_jobs.
+-- Locks:  as _register_producer, _lock_named_predecessor, _link_request, _await_predecessor and
+--         _unpark_group_jobs, in this order.
 -- Raises: as _link_request and _await_predecessor.
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
@@ -44,14 +44,8 @@ begin
   then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
   end if;
-  -- A job that fails is locked before its ordinary links. _link_request deletes such a link, and
-  -- the commit locks the predecessor, which would be the opposite order.
-  if predecessor_id is not null and exists (
-    select from link l
-    where l.job_id = replaced.id and -l.on_id = -predecessor_id
-      and not _is_predecessor_link(l.child, l.result))
-  then
-    perform from job j where j.id = predecessor_id for key share;
+  if predecessor_id is not null then
+    perform _lock_named_predecessor(replaced.id, predecessor_id);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
