@@ -273,11 +273,11 @@ select results_eq(
   $$ select payload from dead_jobs where queue = 'forever' $$,
   $$ values (jsonb '"forever"') $$, 'infinity keeps dead jobs forever');
 select throws_ok(
-  format('select create_queue(''bad'', keep_done => ''0'', %s => ''-infinity'')', setting), '22023', null,
+  format('select create_queue(''bad'', %s => ''-infinity'')', setting), '22023', null,
   setting || ' cannot be -infinity')
 from unnest(array['keep_done', 'keep_dead']) setting;
 select throws_ok(
-  format('select create_queue(''bad'', keep_done => ''0'', %s => ''infinity'')', setting), '22023', null,
+  format('select create_queue(''bad'', %s => ''infinity'')', setting), '22023', null,
   setting || ' cannot be infinity')
 from unnest(array['expires_in', 'visibility_timeout', 'retry_delay']) setting;
 \else
