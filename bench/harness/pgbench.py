@@ -21,6 +21,8 @@ SESSIONS = """select count(*) from pg_stat_activity
     where datname = current_database() and application_name = 'pgbench'"""
 WARM_UP = 30
 """Executions of the script per session after which the warm-up ends early."""
+SLICES_PER_SWEEP = 10
+"""Workers sweep about once a minute, but a round lasts only seconds."""
 
 
 @dataclass(frozen=True)
@@ -37,6 +39,8 @@ class Load:
     clients: int = 4
     prepare: Callable[[Server], None] | None = None
     """Adds rows to the database before the backlog is loaded."""
+    sweeps: bool = False
+    """Whether sweeps run beside the script, within the measured time."""
 
 
 @dataclass
@@ -54,7 +58,9 @@ class Pgbench:
         """Run one slice. It ends when the server has finished the statements in progress."""
         start = time.time()
         self.process.send_signal(signal.SIGCONT)
-        time.sleep(seconds)
+        if self.load.sweeps and len(self.slices) % SLICES_PER_SWEEP == 0:
+            self.conn.execute("select * from pgq_sql.sweep()")
+        time.sleep(max(0, start + seconds - time.time()))
         self.process.send_signal(signal.SIGSTOP)
         wait_until(self.conn, f"select ({SESSIONS} and state = 'active') = 0")
         self.slices.append((start, time.time()))

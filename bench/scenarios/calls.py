@@ -1,11 +1,13 @@
 """Compares each SQL call with its counterpart in pgmq.
 
 pgmq has no dedup keys, so an enqueue with one is compared with the plain `pgmq.send`.
-A row keeps no history unless it has history or default settings.
+A row keeps no history unless it has history or default settings. With default settings, a sweep
+runs once a second.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from bench.harness.contenders import (
@@ -39,7 +41,12 @@ SCENARIOS = [
         Scenario(
             f"claim-{n}",
             partial(
-                throughput, {"defaults": claim(n, DEFAULTS), "pgq_sql": claim(n), "pgmq": read(n)}
+                throughput,
+                {
+                    "defaults": replace(claim(n, DEFAULTS), sweeps=True),
+                    "pgq_sql": claim(n),
+                    "pgmq": read(n),
+                },
             ),
             [
                 Row(f"claim and ack of {n} with default settings", "defaults", "pgmq", by_default),
