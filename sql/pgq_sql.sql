@@ -457,10 +457,11 @@ set local pgq_install.added_functions = '{
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
 "_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
 "_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
-"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
-"_link_predecessor(bigint,bigint,job_request)", "_link_request(bigint[],job_request,job)",
-"_linked_children(bigint,bigint,integer,integer)", "_linked_parent(bigint)", "_listing_hint(jsonb)",
-"_live_dead_or_gone(bigint)", "_live_state(job,timestamp with time zone)",
+"_link_dependencies(bigint[],bigint[])", "_link_lock_key()",
+"_link_new_jobs(bigint[],bigint,bigint[],text,job)", "_link_predecessor(bigint,bigint,job_request)",
+"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
+"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
+"_live_state(job,timestamp with time zone)",
 "_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
@@ -664,7 +665,8 @@ set local pgq_install.added_functions = '{
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
-"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint)",
+"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])",
+"_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
@@ -5442,6 +5444,7 @@ begin
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
+    '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
     '_lock_named_predecessor(bigint,bigint)',
@@ -5511,7 +5514,7 @@ begin
     '_try_history_lock()',
     '_undo_crash(crash_count)',
     '_until_cause_ends()',
-    '_use_existing_child(bigint,bigint)',
+    '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -15445,12 +15448,10 @@ comment on function _sweep_run_limits is 'Private: checks up to n rows of run_li
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
--- Locks:  the new jobs; as _require_live_jobs, _add_lane and _flag_linked.
+-- Locks:  as _require_live_jobs and _link_dependencies.
 -- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
 --         if a dependency is a dead letter. A producer gets such an id when it reuses the external
 --         id of a job that has died.
--- Notes:  The dependencies do not stay locked and can end before the commit. They are linked
---         regardless; at commit, _flag_linked flags them or finds that they have ended.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
 returns void
 language plpgsql
@@ -15463,15 +15464,13 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  clock constant timestamptz := _now();
   dependencies constant bigint[] := _require_live_jobs(depends_on);
-  lane bigint;
   wrong record;
   letter_id bigint;
 begin
-  -- 1. Check the dependencies. A parent waits for its children and can gain more at any time. To
-  -- rule out cycles even between concurrent transactions, a job may depend only on jobs of older
-  -- trees and on its older siblings.
+  -- A parent waits for its children and can gain more at any time. To rule out cycles even between
+  -- concurrent transactions, a job may depend only on jobs of older trees and on its older
+  -- siblings.
   select j.id, o.id as on_id into wrong
   from job j
   cross join lateral (select x.* from job x where x.id = any (dependencies) offset 0) o
@@ -15492,43 +15491,7 @@ begin
     raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
       using errcode = '01JQ1', detail = format('job %s', letter_id);
   end if;
-
-  -- 2. Flag the lanes, so that claims evaluate the links of their jobs.
-  for lane in
-    select distinct j.lane_id from job j where j.id = any (ids)
-  loop
-    perform _add_lane(lane, linked => true);
-  end loop;
-
-  -- 3. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
-  -- was enqueued as suspended has an infinite run_at, and stays suspended.
-  update job j
-  set linked = true,
-    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
-    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
-    resume_at = _time_to_resume(j, clock),
-    run_at = 'infinity'
-  where j.id = any (ids);
-
-  -- 4. Link each job to each dependency.
-  insert into link (job_id, on_id, child, at_commit)
-  select u.id, o.id, false,
-    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
-    -- instead, so that a trigger flags the dependency at commit.
-    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
-  from (
-    select a.id, exists (
-        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
-    from unnest(dependencies) a (id)
-    offset 0
-  ) o
-  cross join unnest(ids) u (id);
-  perform _flag_links_on_replica();
-
-  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
-  perform _flag_linked(array(
-    select j.id from job j
-    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
+  perform _link_dependencies(ids, dependencies);
 end
 $$;
 
@@ -16130,6 +16093,69 @@ end
 $$;
 
 comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
+
+-- _link_dependencies: makes newly inserted jobs wait for jobs that _require_live_jobs has returned.
+--
+-- Locks:  the new jobs; as _add_lane and _flag_linked.
+-- Raises: as _flag_linked.
+-- Notes:  The dependencies do not stay locked and can end before the commit. They are linked
+--         regardless; at commit, _flag_linked flags them or finds that they have ended.
+create or replace function _link_dependencies(ids bigint[], dependencies bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+begin
+  -- 1. Flag the lanes, so that claims evaluate the links of their jobs.
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+
+  -- 2. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
+  -- was enqueued as suspended has an infinite run_at, and stays suspended. A job that is
+  -- already parked has one too, and must not become suspended.
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
+    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
+    resume_at = _time_to_resume(j, clock),
+    run_at = 'infinity'
+  where j.id = any (ids) and j.turn is distinct from _turn_parked_dependency();
+
+  -- 3. Link each job to each dependency.
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
+    from unnest(dependencies) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
+
+  -- 4. Flag at once the dependencies that this transaction has written, whose locks it holds.
+  perform _flag_linked(array(
+    select j.id from job j
+    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
+comment on function _link_dependencies is 'Private: makes newly inserted jobs wait for jobs that _require_live_jobs has returned.';
 
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
 --
@@ -21173,12 +21199,13 @@ $$;
 
 comment on function _tree_nodes is 'Private: returns the nodes of a JSON job tree, parents first. place is the node''s path for error messages.';
 
--- _use_existing_child: handles a child of a new tree whose external id names an earlier job. The
--- parent gets the result of a done job, and cannot be enqueued while that job is dead.
+-- _use_existing_child: handles a child of a tree whose external id or dedup key names another job.
+-- The parent depends on a live job, and gets the result of a done one. new_root_id is the root that
+-- the caller has inserted, or null if it has replaced one.
 --
--- Locks:  as _add_ended_children.
--- Raises: JQ004 if the job is dead.
-create or replace function _use_existing_child(parent_id bigint, job_id bigint)
+-- Locks:  as _require_live_jobs, _link_dependencies and _add_ended_children.
+-- Raises: JQ004 if the job has failed, or if a cycle could arise.
+create or replace function _use_existing_child(parent_id bigint, job_id bigint, new_root_id bigint)
 returns void
 language plpgsql
 volatile
@@ -21189,25 +21216,55 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_variable
+declare
+  parent_tree constant bigint := (
+    select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
+  matched record;
 begin
-  -- The external id of a job in a dead-letter queue names its dead letter.
-  if exists (select from dead_job d where d.id = job_id)
-    or exists (select from job j where j.id = job_id and _is_dead_letter(j.payload))
-  then
-    raise exception 'the external id of a child belongs to a dead job'
-      using errcode = 'JQ004',
-        detail = format('%s: job %s', _tree_node(), job_id),
-        hint = 'Its parent would run without it. Redrive or discard the dead job.';
+  -- The job may be a sibling, or a dependency of the parent.
+  if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
+    return;
+  end if;
+  -- Wait for a transaction that is ending the job. The block always rolls back, so that it keeps no
+  -- transaction id, and the advisory lock must therefore be taken outside it.
+  perform pg_advisory_xact_lock_shared(_link_lock_key());
+  begin
+    perform _require_live_jobs(array[job_id]);
+    raise sqlstate 'JQ003';
+  exception when sqlstate 'JQ003' then
+    null;
+  end;
+  select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
+  from job j where j.id = job_id;
+
+  if found and matched.is_letter is not true then
+    -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is
+    -- exempt, because a concurrent producer can commit a job with a higher id than its root.
+    if matched.tree > parent_tree and parent_tree is distinct from new_root_id
+      or _waits_for_job(job_id, parent_id)
+    then
+      raise exception 'a duplicate child could create a dependency cycle'
+        using errcode = 'JQ004',
+          detail = format('%s: job %s cannot depend on job %s', _tree_node(), parent_id, job_id),
+          hint = 'Give the child another key or external id, or enqueue it when that job is done.';
+    end if;
+    perform _link_dependencies(array[parent_id], array[job_id]);
   elsif _has_succeeded(job_id) then
     perform _add_ended_children(array[parent_id],
       jsonb_build_array(jsonb_build_object('outcome', 'acked')
         || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
     from done_job d where d.id = job_id;
+  elsif exists (select from _stored_job(job_id, _now())) then
+    -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
+    raise exception 'a child is a duplicate of a dead or cancelled job'
+      using errcode = 'JQ004',
+        detail = format('%s: job %s', _tree_node(), job_id),
+        hint = 'Its parent would run without it. Redrive or discard the job that has failed.';
   end if;
 end
 $$;
 
-comment on function _use_existing_child is 'Private: handles a child of a new tree whose external id names an earlier job. The parent gets the result of a done job, and cannot be enqueued while that job is dead.';
+comment on function _use_existing_child is 'Private: handles a child of a tree whose external id or dedup key names another job. The parent depends on a live job, and gets the result of a done one. new_root_id is the root that the caller has inserted, or null if it has replaced one.';
 
 -- deliver_outbox: enqueues the messages of enqueue_outbox that the queue has not yet received.
 --
@@ -21444,7 +21501,8 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them, even if they end before its ack. See also `wait_for_children`.
+    then runs again after them. For several rounds of children, it must call `wait_for_children` or
+    `rerun_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
     is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
@@ -21821,10 +21879,8 @@ $comment$;
 -- enqueue_tree: adds a tree of jobs atomically. Each job waits for its children.
 --
 -- Locks:  as enqueue, for each job.
--- Raises: as enqueue; 22023 for a value of the wrong type. DETAIL names the node, as in
---         'tree.children[2]'.
--- Notes:  If a node is a duplicate ('existing'), the existing job is unchanged and the node's
---         descendants are skipped.
+-- Raises: as enqueue and _use_existing_child; 22023 for a value of the wrong type. DETAIL names the
+--         node, as in 'tree.children[2]'.
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -21843,6 +21899,7 @@ declare
   target queue;
   result record;
   lineage bigint[];
+  new_root_id bigint;
   queues text[];
   parents bigint[] := array[]::bigint[];
   detail text;
@@ -21890,9 +21947,12 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
-      if result.outcome = 'existing' and request.options ? 'external_id' then
-        perform _use_existing_child(lineage[item.depth], result.job_id);
+      -- A replaced job keeps its own parent, so it does not become a child either.
+      if result.outcome <> 'inserted' then
+        perform _use_existing_child(lineage[item.depth], result.job_id, new_root_id);
       end if;
+    elsif result.outcome = 'inserted' then
+      new_root_id := result.job_id;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -21910,8 +21970,11 @@ Adds a tree of jobs atomically.
 
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
-outcome of a node is `existing`, its descendants are skipped. If a child's external id names a done
-job, the parent gets that job's result. If it names a dead job, the call fails with JQ004.
+outcome of a node is `existing`, its descendants are skipped.
+
+If a child is a duplicate of a live job, the parent waits for that job as for a dependency, without
+its result. It gets the result of a done job. The call fails with JQ004 if the job is dead or
+cancelled, or waits for the parent, or if the root joins a tree that is older than the job's.
 
 If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 

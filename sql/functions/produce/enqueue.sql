@@ -148,7 +148,8 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them, even if they end before its ack. See also `wait_for_children`.
+    then runs again after them. For several rounds of children, it must call `wait_for_children` or
+    `rerun_for_children`.
   depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
     is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`

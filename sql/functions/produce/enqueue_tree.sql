@@ -1,10 +1,8 @@
 -- enqueue_tree: adds a tree of jobs atomically. Each job waits for its children.
 --
 -- Locks:  as enqueue, for each job.
--- Raises: as enqueue; 22023 for a value of the wrong type. DETAIL names the node, as in
---         'tree.children[2]'.
--- Notes:  If a node is a duplicate ('existing'), the existing job is unchanged and the node's
---         descendants are skipped.
+-- Raises: as enqueue and _use_existing_child; 22023 for a value of the wrong type. DETAIL names the
+--         node, as in 'tree.children[2]'.
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -23,6 +21,7 @@ declare
   target queue;
   result record;
   lineage bigint[];
+  new_root_id bigint;
   queues text[];
   parents bigint[] := array[]::bigint[];
   detail text;
@@ -70,9 +69,12 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
-      if result.outcome = 'existing' and request.options ? 'external_id' then
-        perform _use_existing_child(lineage[item.depth], result.job_id);
+      -- A replaced job keeps its own parent, so it does not become a child either.
+      if result.outcome <> 'inserted' then
+        perform _use_existing_child(lineage[item.depth], result.job_id, new_root_id);
       end if;
+    elsif result.outcome = 'inserted' then
+      new_root_id := result.job_id;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -90,8 +92,11 @@ Adds a tree of jobs atomically.
 
 A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
-outcome of a node is `existing`, its descendants are skipped. If a child's external id names a done
-job, the parent gets that job's result. If it names a dead job, the call fails with JQ004.
+outcome of a node is `existing`, its descendants are skipped.
+
+If a child is a duplicate of a live job, the parent waits for that job as for a dependency, without
+its result. It gets the result of a done job. The call fails with JQ004 if the job is dead or
+cancelled, or waits for the parent, or if the root joins a tree that is older than the job's.
 
 If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
 

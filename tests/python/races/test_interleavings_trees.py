@@ -361,3 +361,16 @@ def test_cancel_of_many_trees_locks_the_other_children_before_it_waits(stage):
             wait_for_lock(stage.conn, canceller.info.backend_pid)
             claimed = stage.select(CLAIM)
         assert (claimed, call.end()) == (None, 3)
+
+
+def test_a_new_tree_waits_for_duplicates_with_higher_ids_than_its_root(stage):
+    first, second = stage.session(), stage.session()
+    children = '[{"dedup_key": "a"}, {"dedup_key": "b"}]'
+    with first.transaction():
+        run_step(first, "enqueue('q', dedup_key => 'a')")
+        call = Call(second, f"""select enqueue_tree('{{"queue": "q", "children": {children}}}')""")
+        wait_for_lock(stage.conn, second.info.backend_pid)
+        assert run_step(first, "job_id from enqueue('q', dedup_key => 'b')") > 2
+    call.end()
+    assert stage.select("count(ack(job_id, token)) from claim('q', 'w', 9)") == 2
+    assert stage.select(NEXT) == 2

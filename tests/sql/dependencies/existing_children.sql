@@ -29,7 +29,7 @@ select is(pg_temp.run(), 'parent', 'a parent whose children are all done runs at
 select dead_letter_job(job_id)
 from unnest('{q,r}'::text[]) queue, enqueue(queue, options => '{"external_id": "x"}');
 select throws_ok(format($$ select pg_temp.tree(%L, 'x') $$, queue), 'JQ004',
-  'the external id of a child belongs to a dead job', 'a dead child in queue ' || queue)
+  'a child is a duplicate of a dead or cancelled job', 'a dead child in queue ' || queue)
 from unnest('{q,r}'::text[]) queue;
 
 select * from finish();
