@@ -29,7 +29,7 @@ begin
   perform pg_advisory_xact_lock_shared(_link_lock_key());
   begin
     perform _require_live_jobs(array[job_id]);
-    raise sqlstate 'JQ003';
+    raise exception 'roll back the block' using errcode = 'JQ003';
   exception when sqlstate 'JQ003' then
     null;
   end;
