@@ -105,6 +105,15 @@ begin
       array_to_string(names, '", "')))::text, true);
 end $$;
 
+-- Earlier releases let a job in a wait keep the slot that its children need.
+do $$
+begin
+  perform _yield_slot_to_children(j.id)
+  from job j
+  where j.group_key is not null and j.turn = _turn_holds_slot() and j.linked
+    and not _is_subscriber();
+end $$;
+
 -- Earlier releases recorded a given retry_max_delay only if it equalled their default.
 insert into given_retry_limit
 select q.version from queue q where q.retry_max_delay <> '5 min' and not _is_subscriber()

@@ -1,9 +1,8 @@
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
 -- Locks:  as _require_live_jobs and _link_dependencies.
--- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
---         if a dependency is a dead letter. A producer gets such an id when it reuses the external
---         id of a job that has died.
+-- Raises: JQ003 if a dependency is not a live job or is a dead letter; JQ004 if a cycle could
+--         arise.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
 returns void
 language plpgsql
@@ -37,11 +36,15 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
+  -- A producer gets the id of a dead letter when it reuses the external id of a job that has died.
+  -- The replay ends the dead letter, so its dependents would run before the replayed job.
   select j.id into letter_id
   from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
-    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
-      using errcode = '01JQ1', detail = format('job %s', letter_id);
+    raise exception 'depends_on contains a dead letter'
+      using errcode = 'JQ003',
+        detail = concat_ws(': ', _tree_node(), format('job %s', letter_id)),
+        hint = 'The job has died. Replay it with redrive_queue, and depend on the replayed job.';
   end if;
   perform _link_dependencies(ids, dependencies);
 end

@@ -1,7 +1,8 @@
 -- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
 -- Locks:  as _attach_children and _add_dependencies; the parent of a first declared child.
--- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent.
+-- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent;
+--         JQ003 if the parent is a dead letter that is not running.
 -- Notes:  A replaced job keeps its parent and its dependents. Its own dependencies are replaced.
 create or replace function _link_new_jobs(
   ids bigint[],
@@ -41,6 +42,17 @@ begin
     where j.id = any (ids);
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    -- The replayed job would not get these children. A handler of the dead letter may add its own.
+    perform from job j
+    where j.id = _link_new_jobs.parent_id
+      and case when j.lease_until is null and coalesce(_tree_node(), 'tree') = 'tree'
+        then _is_dead_letter(j.payload) end;
+    if found then
+      raise exception 'parent_id is a dead letter'
+        using errcode = 'JQ003',
+          detail = concat_ws(': ', _tree_node(), format('job %s', _link_new_jobs.parent_id)),
+          hint = 'The job has died. Replay it with redrive_queue, and add the children to it then.';
+    end if;
     perform _attach_children(ids, _link_new_jobs.parent_id);
     -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
     update job j

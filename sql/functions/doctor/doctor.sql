@@ -23,7 +23,6 @@ begin
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
-  return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();

@@ -100,9 +100,7 @@ begin
   -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
-        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
-          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
       ahead[1], null::timestamptz;
   end if;
 end

@@ -3,8 +3,8 @@
 -- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
---         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
---         group locks, and keeps at most 16.
+--         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
+--         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
@@ -142,6 +142,8 @@ begin
     continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
+      -- The holder may have gained a child in this group since its wait began.
+      perform _yield_slot_to_children(h) from unnest(holders) h where slots = 1;
       if changing then
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;

@@ -162,6 +162,7 @@ begin
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    '_yield_slot_to_children(bigint)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'wait_advice()']);

@@ -150,8 +150,8 @@ Arguments:
   parent_id: A live job that runs after its children have ended. A running job may add children, and
     then runs again after them. For several rounds of children, it must call `wait_for_children` or
     `rerun_for_children`.
-  depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
+  depends_on: Up to 1000 live jobs that must finish first. Done jobs that history still has are
+    ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.

@@ -1,11 +1,13 @@
 -- _release_to_wait: releases a job until a deadline. It returns `waiting`, or `lost` if the lease
 -- has just expired.
 --
--- Locks:  as release and _unpark_group_jobs. The caller has locked the job's row.
+-- Locks:  as release, _unpark_group_jobs and _yield_slot_to_children. The caller has locked the
+--         job's row.
 -- Raises: nothing.
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
---         In a group with one slot the job keeps that slot, so that the group stays in order. In
---         other groups it frees its slot, and joins the group again when it is due.
+--         In a group with one slot the job keeps that slot, so that the group stays in order,
+--         unless its children need it. In other groups it frees its slot, and joins the group again
+--         when it is due.
 --         A parent that was woken before its children had ended is evaluated again.
 --         A job with a successor is cancelled. Its handler must stop as for any other wait.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
@@ -39,6 +41,8 @@ begin
   if found then
     update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
     perform _unpark_group_jobs(array[item]);
+  else
+    perform _yield_slot_to_children(job_id);
   end if;
   return 'waiting';
 end

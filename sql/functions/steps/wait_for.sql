@@ -42,8 +42,10 @@ After `signalled` or `timed out`, every later call with this name returns the sa
 begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
 `wait_for_any`.
 
-A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
-group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
+A waiting job keeps its group's slot if the group has only one. It frees the slot, and joins the end
+of the group when it is due, if an unfinished descendant or a dependency of one is in that group, or
+if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `restore_job`, it runs
+and waits again.
 
 Arguments:
   job_id: The job, as `claim` returned it.

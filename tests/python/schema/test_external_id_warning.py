@@ -1,4 +1,4 @@
-"""A producer is warned if an external id names a cancelled dependent or a dead letter."""
+"""A producer is warned if an external id names a cancelled dependent."""
 
 from datetime import timedelta
 
@@ -19,20 +19,6 @@ def test_a_cancelled_dependent(client, conn, keep_done):
     assert (repeated.outcome, warned) == ("existing", ["01JQ1"])
     assert client.enqueue("q", external_id="load", conn=conn).outcome == "inserted"
     assert warned == ["01JQ1"]
-
-
-def test_a_dependency_on_a_dead_letter(client, conn):
-    client.create_queue("letters")
-    client.alter_queue("q", dead_letter_queue="letters")
-    first = client.enqueue("q", external_id="charge").job_id
-    warned = []
-    conn.add_notice_handler(lambda notice: warned.append(notice.message_primary))
-    client.enqueue("q", depends_on=[first], conn=conn)
-    client.dead_letter_job(first)
-    letter = client.enqueue("q", external_id="charge").job_id
-
-    client.enqueue("q", depends_on=[letter], conn=conn)
-    assert [text.partition(";")[0] for text in warned] == ["depends_on names a dead letter"]
 
 
 def test_an_indirect_dependent_that_no_claim_has_cancelled_yet(client, conn):

@@ -197,28 +197,6 @@ def test_sweeps_reach_links_behind_many_waiting_jobs(client, conn, first_id):
     assert links() == 61
 
 
-def test_a_child_behind_its_waiting_parent_is_reported(client):
-    def findings():
-        return [one.detail for one in client.doctor() if one.finding == "child behind its parent"]
-
-    parent = client.enqueue("q", group_key="g").job_id
-    (job,) = client.claim("q", "w")
-    child = client.enqueue("q", group_key="g", parent_id=parent).job_id
-    assert findings() == []
-    client.wait_for(parent, job.token, "approval")
-    assert client.claim("q", "w") == []
-    assert findings() == [
-        f"job {child} cannot start, because its parent {parent} keeps a slot of their group"
-        " during a wait"
-    ]
-    reason = client.explain_job(child)[0]
-    assert (reason.reason, reason.blocking_job_id) == ("group", parent)
-    assert f"its parent {parent} keeps a slot until its wait ends" in reason.detail
-    client.set_group_limits("q", "g", group_limit=2)
-    assert [job.job_id for job in client.claim("q", "w")] == [child]
-    assert findings() == []
-
-
 @KEYS
 @pytest.mark.parametrize("batch", [False, True])
 def test_a_producer_is_warned_if_a_job_with_a_failed_dependency_absorbs_its_work(
