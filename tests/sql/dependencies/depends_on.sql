@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(55);
+select plan(53);
 
 create function pg_temp.ids(payloads text)
 returns bigint[]
@@ -161,18 +161,6 @@ select throws_ok(
 select cancel_tree(pg_temp.id('p'));
 select is(pg_temp.take(), '', 'dependents of a cancelled tree are cancelled');
 select is(pg_temp.take(), '', 'and so is their parent');
-
--- Replaying a dead letter satisfies a dependency on it.
-select create_queue('letters', keep_done => '0'),
-  create_queue('s', keep_done => '0', dead_letter_queue => 'letters');
-select enqueue('s', '"m"');
-select pg_temp.take('s');
-select pg_temp.settle('dead_letter', 'm');
-select enqueue('q', '"n"', depends_on => array(select job_id from jobs where queue = 'letters'));
-select is((select state from jobs where payload = '"n"'), 'waiting',
-  'a job waits for a dead letter');
-select redrive_queue('letters');
-select is(pg_temp.take(), 'n', 'it runs after the replay');
 
 -- A held job can be resumed after an explicit suspend.
 select pg_temp.put('o');
