@@ -1,7 +1,8 @@
 -- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
 -- ascending order. Each job is in its queue, or its last attempt has ended without an ack.
 --
--- Locks:  as _finish_jobs. The caller has locked the jobs.
+-- Locks:  as _finish_jobs. The caller has locked the jobs. It waits for a transaction that has sent
+--         a successor a signal with the same name as one that is passed on.
 -- Raises: nothing.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         The result is as if the request had come a moment later and had replaced the job.
@@ -71,6 +72,15 @@ begin
   where d.id = any (cancelled);
   perform _forward_external_ids(u.id, u.successor_id)
   from unnest(cancelled, successors) u (id, successor_id);
+  -- The signals are copied, because moving them could wait for a sweep.
+  insert into job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+  select u.successor_id, s.created_at, _now(), s.bytes, true, s.name, s.value
+  from unnest(cancelled, successors) u (id, successor_id)
+  cross join lateral (
+    select * from job_step x
+    where x.job_id = u.id and x.depth = 0 and x.is_signal and x.outcome is null
+    offset 0) s
+  on conflict do nothing;
   return cancelled;
 end
 $$;

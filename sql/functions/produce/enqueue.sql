@@ -101,7 +101,7 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+* `replace` overwrites that job. Of its steps, waits and signals, only unreceived signals remain.
   A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
   due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
@@ -113,9 +113,10 @@ in any way. A descendant of the predecessor does not wait. If the successor ends
 returns to the predecessor.
 
 If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
-is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
-successor. So is a predecessor whose delay would postpone its successor. A predecessor is not
-cancelled if it has a parent, unfinished children or a job that names it in `depends_on`.
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids and
+unreceived signals to the successor, whose own signal of the same name takes precedence. A
+predecessor is also cancelled if its delay would postpone its successor. It is never cancelled if it
+has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.

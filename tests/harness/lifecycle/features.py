@@ -542,7 +542,7 @@ class Hooked(Feature):
 
 
 class Stepped(Feature):
-    """A saved step stays with the job until the job is replaced."""
+    """A saved step stays with the job, even if the job is replaced."""
 
     def after_enqueue(self, cell):
         (job,) = cell.client.claim(cell.q, "worker")
@@ -565,7 +565,7 @@ class Stepped(Feature):
 
 
 class Signalled(Feature):
-    """A signal that precedes its wait stays with the job until the job is replaced."""
+    """A signal that precedes its wait stays with the job, even if the job is replaced."""
 
     def after_enqueue(self, cell):
         assert cell.client.signal(cell.job().job_id, "approval", [None]) == "stored"
@@ -575,8 +575,7 @@ class Signalled(Feature):
             cell.advance(MINUTE)
             (job,) = cell.client.claim(cell.q, "worker")
             query = "select outcome, value from pgq_sql.wait_for(%s, %s, 'approval', '0')"
-            ended = ("timed out", None) if expected.fate == "replaced" else ("signalled", [None])
-            assert cell.rows(query, job.job_id, job.token) == [ended]
+            assert cell.rows(query, job.job_id, job.token) == [("signalled", [None])]
 
 
 class WaitingForSignal(Stepped):

@@ -43,16 +43,6 @@ def test_cli(client, database):
     assert result.err == f"pgq: warning: {CAPPED}\n"
 
 
-def test_replacement_that_deletes_a_signal(client, logged):
-    job = client.enqueue("q", dedup_key="k")
-    client.enqueue("q", dedup_key="k", dedup_mode="replace")
-    assert logged() == []
-    client.signal(job.job_id, "approved")
-    client.enqueue("q", dedup_key="k", dedup_mode="replace")
-    (warning,) = logged()
-    assert f"signals that the job had not received: job {job.job_id}, signals: 1." in warning
-
-
 def test_a_parent_that_ran_after_its_children_gets_no_warning(client, logged):
     client.create_queue("parts")
     client.enqueue_tree({"queue": "q", "children": [{"queue": "parts"}]})
