@@ -833,7 +833,7 @@ set local pgq_install.other_functions = '{
 set local pgq_install.added_relations = '{
 {access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,1f64de857312e67b87aa4fcdfdbce38d},
 {attempt_start,82e3ca0688cd583c70d768bb44291c7a}, {claimed_job,281c85faa71cc4e19771f50b1ed4c9b7},
-{crash_count,18850b8220bc757d9cde1bcf5443ead5}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
+{crash_count,8f205700269753039747ae98f0f414ea}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
 {dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
 {death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,e6b4034e42c98ffc40632daafd582462},
@@ -842,7 +842,7 @@ set local pgq_install.added_relations = '{
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
 {epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
-{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,b65a1038a8dc0c7cc8a8057ec936b496},
+{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,3a15cc81d9dcf76cdc1bf6729e0c4a66},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
@@ -875,8 +875,8 @@ set local pgq_install.added_relations = '{
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
-{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c57e60574d69ac417b82500a479e3cbb},
-{stopping_lease,ee169b8c680dba4c1d827d20737e1229}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c01dcaff3d6ccb772b529ce1b526ec18},
+{stopping_lease,588ce966ab4671f30fa57ee2429a2a4b}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
 {subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
 {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
 {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
@@ -1379,6 +1379,9 @@ comment on column suspect.holder is 'Label of the worker that last claimed the a
 
 -- crash_count: how many times in a row a job has crashed, for max_crashes and crashing_jobs.
 --
+-- A crash is the death of the job's child process, or a lease that expires before max_run_time and
+-- is not in stopping_lease.
+--
 -- A row applies until the job's next lease ends, so settling a job need not touch this table. Only
 -- a row that applies is updated, so no call waits for a sweep that deletes an outdated one.
 create table crash_count (
@@ -1392,26 +1395,25 @@ create table crash_count (
 
 create index crash_count_highest on crash_count (crashes);
 
-comment on table crash_count is 'The number of leases of a job that expired in a row.';
+comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
 comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
 comment on column crash_count.token is
   'The job''s token before the lease to which the row applies.';
-comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
-comment on column crash_count.attempt is 'The attempt whose lease expired.';
-comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+comment on column crash_count.crashed_at is 'When the crash was recorded.';
+comment on column crash_count.attempt is 'The attempt that crashed.';
+comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';
 
 -- stopping_lease: the leases that announce_stop or report_outage has exempted.
 --
--- Their expiry is no crash.
--- A row applies until the job gets another token, so settling a job need not touch this table. Rows
--- are never updated, and the table is empty except after a stop or an outage.
+-- Their expiry is no crash. A row applies until the job gets another token, so settling a job need
+-- not touch this table. Rows are never updated, and exist only after a stop or an outage.
 create table stopping_lease (
   job_id bigint not null,
   token bigint not null,
   primary key (job_id, token)
 );
 
-comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+comment on table stopping_lease is 'Leases that announce_stop or report_outage has exempted.';
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 comment on column stopping_lease.token is 'The token of the lease.';
 
@@ -1425,7 +1427,7 @@ create table stopped_attempt (
   primary key (job_id, number)
 );
 
-comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
 comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';
@@ -2531,17 +2533,15 @@ comment on table queue_pause is 'Pauses of queues that have an end. Written by p
 comment on column queue_pause.queue_id is 'Id of the queue.';
 comment on column queue_pause.until is 'End of the pause.';
 
--- given_retry_limit: the versions of queue settings whose retry_max_delay was given.
+-- given_retry_limit: a table that only the functions of release 0012 use.
 --
--- Table queue stores a default like any other value, but only a given limit shortens retry_delay.
--- Like the versions themselves, the rows are never changed or deleted.
+-- It remains for their calls that run during an upgrade, and for a downgrade.
 create table given_retry_limit (
   version bigint primary key
 );
 
 comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay is not a default. Inserted by create_queue, '
-  'alter_queue and import_jobs.';
+  'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
 comment on column given_retry_limit.version is 'Version in table queue.';
 
 -- death_count: how many jobs have died in each queue, whatever has become of them since.
@@ -7712,27 +7712,6 @@ $$;
 
 comment on function _find_queue is 'Private: returns the current version of the named queue.';
 
--- _has_given_retry_limit: returns whether the retry_max_delay of a version of queue settings was
--- given, and so is not a default.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _has_given_retry_limit(version bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
-end
-$$;
-
-comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given, and so is not a default.';
-
 -- _pause_end: returns the end of the pause of a queue whose column `paused` is true. It may have
 -- passed, and is infinity if the pause has no end.
 --
@@ -7755,6 +7734,27 @@ end
 $$;
 
 comment on function _pause_end is 'Private: returns the end of the pause of a queue whose column `paused` is true. It may have passed, and is infinity if the pause has no end.';
+
+-- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
+-- a job, which may be null, and the settings of its queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  retry_max_delay only stops the growth of a given retry_delay. A queue's delay of 500 ms
+--         is the default, which a lower limit does shorten.
+create or replace function _max_retry_delay(
+  own_delay interval,
+  own_max_delay interval,
+  settings queue
+)
+returns interval
+language sql
+immutable
+return greatest(
+  coalesce(own_max_delay, settings.retry_max_delay),
+  coalesce(own_delay, nullif(settings.retry_delay, '500 ms')));
+
+comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 -- _letter_settings: returns the _job_settings of the job in a dead letter, and those of them that
 -- are its own. `origin` is any version of the job's queue.
@@ -7998,27 +7998,6 @@ end
 $$;
 
 comment on function _try_lock_queue_table is 'Private: takes the lock of _lock_queue_table if it is free, and returns whether it did.';
-
--- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
--- a job, which may be null, and the settings of its queue.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The default limit does not shorten retry_delay.
-create or replace function _max_retry_delay(
-  own_delay interval,
-  own_max_delay interval,
-  settings queue
-)
-returns interval
-language sql
-stable
-return coalesce(own_max_delay, case
-  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and not _has_given_retry_limit(settings.version)
-  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
-
-comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 -- _is_paused: returns whether a queue is paused now, given its id and its column `paused`.
 --
@@ -10235,37 +10214,6 @@ end
 $$;
 
 comment on function _retry_settings is 'Private: returns the retry settings of a call that has the option retry_for, with a value for each one that is null.';
-
--- _warn_of_capped_delay: warns if a call's retry_delay and retry_max_delay, or one of them and the
--- queue's other setting, conflict.
---
--- Locks:  none.
--- Raises: the warning 01JQ1.
--- Notes:  Nobody has set a queue's retry_delay of 500 ms, so a lower limit is no conflict.
-create or replace function _warn_of_capped_delay(
-  target queue,
-  retry_delay interval,
-  retry_max_delay interval
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
-begin
-  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
-    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
-      using errcode = '01JQ1',
-        detail = format('queue "%s"', target.name),
-        hint = 'Raise retry_max_delay, or lower retry_delay.';
-  end if;
-end
-$$;
-
-comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
 
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
 --
@@ -14888,11 +14836,11 @@ $$;
 
 comment on function _reserve_keys is 'Private: reserves the dedup keys of a batch and returns the holder of each item''s key.';
 
--- _reset_steps: deletes the steps, waits and signals of a job that is being replaced, and returns
--- the job. If it was waiting, it is due now instead of at the deadline of the wait.
+-- _reset_steps: deletes the steps, waits and received signals of a job that is being replaced, and
+-- returns the job. If it was waiting, it is due now instead of at the deadline of the wait.
 --
 -- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
--- Raises: the warning 01JQ1 if no wait has taken one of the signals.
+-- Raises: nothing.
 -- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
 create or replace function _reset_steps(replaced job)
 returns job
@@ -14906,25 +14854,19 @@ set jit = off
 as $$
 declare
   waiting boolean;
-  unused bigint;
   stamp timestamptz;
   times record;
 begin
   delete from step_failure f where f.job_id = replaced.id;
-  select bool_or(s.signal is not null and s.outcome is null),
-    count(*) filter (where s.is_signal and s.outcome is null)
-  into waiting, unused
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
   from job_step s where s.job_id = replaced.id;
   if waiting is null then
     return replaced;
   end if;
-  if unused > 0 then
-    raise warning 'the replacement deleted signals that the job had not received'
-      using errcode = '01JQ1',
-        detail = format('job %s, signals: %s', replaced.id, unused),
-        hint = 'Send them again if they also apply to the new payload.';
-  end if;
-  delete from job_step s where s.job_id = replaced.id;
+  delete from job_step s
+  where s.job_id = replaced.id and not (s.depth = 0 and s.is_signal and s.outcome is null);
+  -- The row by which sweeps found the remaining signals may have been deleted.
+  update job_step s set sweep_at = _now() where s.job_id = replaced.id and s.sweep_at is null;
   delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
@@ -14938,7 +14880,7 @@ begin
 end
 $$;
 
-comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
+comment on function _reset_steps is 'Private: deletes the steps, waits and received signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
 
 -- _resolve_key: decides whether a job with a dedup key is new, a replacement or a duplicate.
 -- The outcome is that of enqueue: inserted, replaced or existing.
@@ -18295,7 +18237,8 @@ comment on function _cancel_if_queued is 'Private: applies _cancel_superseded to
 -- _cancel_superseded: cancels those of the jobs that have a successor, and returns their ids in
 -- ascending order. Each job is in its queue, or its last attempt has ended without an ack.
 --
--- Locks:  as _finish_jobs. The caller has locked the jobs.
+-- Locks:  as _finish_jobs. The caller has locked the jobs. It waits for a transaction that has sent
+--         a successor a signal with the same name as one that is passed on.
 -- Raises: nothing.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         The result is as if the request had come a moment later and had replaced the job.
@@ -18365,6 +18308,15 @@ begin
   where d.id = any (cancelled);
   perform _forward_external_ids(u.id, u.successor_id)
   from unnest(cancelled, successors) u (id, successor_id);
+  -- The signals are copied, because moving them could wait for a sweep.
+  insert into job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+  select u.successor_id, s.created_at, _now(), s.bytes, true, s.name, s.value
+  from unnest(cancelled, successors) u (id, successor_id)
+  cross join lateral (
+    select * from job_step x
+    where x.job_id = u.id and x.depth = 0 and x.is_signal and x.outcome is null
+    offset 0) s
+  on conflict do nothing;
   return cancelled;
 end
 $$;
@@ -20953,7 +20905,7 @@ comment on function _reserve_outbox_keys is 'Private: reserves the external ids 
 -- settings that retry_for chooses, and with the keys of the queue's policy.
 --
 -- Locks:  none.
--- Raises: as _checked_request, _apply_retry_for, _warn_of_capped_delay and _apply_policy.
+-- Raises: as _checked_request, _apply_retry_for and _apply_policy.
 -- Notes:  The caller has applied _apply_job_options.
 create or replace function _resolve_request(target queue, r job_request)
 returns job_request
@@ -20979,8 +20931,6 @@ begin
   end if;
   if r.options ->> 'retry_for' is not null then
     r := _apply_retry_for(target, r);
-  elsif r.retry_delay is not null or r.retry_max_delay is not null then
-    perform _warn_of_capped_delay(target, r.retry_delay, r.retry_max_delay);
   end if;
   if target.policy <> 'standard' then
     keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
@@ -21454,7 +21404,7 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+* `replace` overwrites that job. Of its steps, waits and signals, only unreceived signals remain.
   A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
   due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
@@ -21466,9 +21416,10 @@ in any way. A descendant of the predecessor does not wait. If the successor ends
 returns to the predecessor.
 
 If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
-is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
-successor. So is a predecessor whose delay would postpone its successor. A predecessor is not
-cancelled if it has a parent, unfinished children or a job that names it in `depends_on`.
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids and
+unreceived signals to the successor, whose own signal of the same name takes precedence. A
+predecessor is also cancelled if its delay would postpone its successor. It is never cancelled if it
+has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
@@ -21489,8 +21440,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
-    the call warns.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
+    a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.
@@ -21708,12 +21659,8 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-      if options ->> 'retry_for' is null then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-      else
-        shared := _apply_retry_for(target, shared);
-      end if;
+    if options ->> 'retry_for' is not null then
+      shared := _apply_retry_for(target, shared);
     end if;
     ids := _insert_new_batch(
       target, shared, payloads, priorities, delays, run_ats, headers, groups);
@@ -24170,7 +24117,7 @@ comment on column queues.retry_backoff is 'Backoff type: fixed, linear or expone
 comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
 comment on column queues.retry_delay is 'Delay before the first retry.';
 comment on column queues.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
   'Time after its run time at which an unfinished job expires; null for no expiry.';
@@ -24467,7 +24414,7 @@ comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponent
 comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
 comment on column jobs.retry_delay is 'Delay before the first retry.';
 comment on column jobs.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
 comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
 comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
@@ -26224,7 +26171,6 @@ begin
       max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
     options := options - 'retry_for';
   end if;
-  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
@@ -30701,7 +30647,6 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
-  limit_is_given boolean;
   sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -30731,23 +30676,17 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := retry_max_delay is not null
-    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
-  then
-    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+  if updated is not distinct from before then
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
-  insert into given_retry_limit select updated.version where limit_is_given;
-  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
@@ -30890,8 +30829,6 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay is not null;
-  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
@@ -30915,8 +30852,8 @@ Arguments:
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
-    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. Null means 3 hours.
+    It does not shorten a `retry_delay` that was given for the queue or a job.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -39576,7 +39513,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
+      perform (given ->> 'paused_until')::timestamptz;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
@@ -39899,10 +39836,7 @@ begin
     where o.queue_id = q.id and q.current),
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
-      then nullif(_pause_end(q.id), 'infinity') end,
-    -- The field is omitted if it has the value that _import_queues assumes.
-    'retry_limit_given',
-      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
+      then nullif(_pause_end(q.id), 'infinity') end))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -40591,12 +40525,6 @@ begin
   from import_id i
   cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
   where i.kind = 'queue' and q.id <> all (existing);
-  insert into given_retry_limit
-  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
-  from import_line l
-  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
-  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
-    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)
@@ -40980,7 +40908,8 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
+    -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
+    known := known || '{retry_limit_given,paused_until}'::text[];
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   elsif type = 'schedule' then
@@ -50824,6 +50753,20 @@ begin
 end
 $$;
 
+create or replace function _has_given_retry_limit(version bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
+end
+$$;
+
 create or replace function _limits_lock_key_0003(queue_id bigint)
 returns bigint
 language sql
@@ -51091,6 +51034,29 @@ begin
       end if;
     end loop;
   end loop;
+end
+$$;
+
+create or replace function _warn_of_capped_delay(
+  target queue,
+  retry_delay interval,
+  retry_max_delay interval
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
+  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
+begin
+  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
+    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
+      using errcode = '01JQ1',
+        detail = format('queue "%s"', target.name),
+        hint = 'Raise retry_max_delay, or lower retry_delay.';
+  end if;
 end
 $$;
 
@@ -51960,11 +51926,15 @@ comment on function _group_can_start is 'Private: returns whether a claim could 
 
 comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+
 comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
 
 comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
 
 comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
 

@@ -1,5 +1,8 @@
 -- crash_count: how many times in a row a job has crashed, for max_crashes and crashing_jobs.
 --
+-- A crash is the death of the job's child process, or a lease that expires before max_run_time and
+-- is not in stopping_lease.
+--
 -- A row applies until the job's next lease ends, so settling a job need not touch this table. Only
 -- a row that applies is updated, so no call waits for a sweep that deletes an outdated one.
 create table crash_count (
@@ -13,10 +16,10 @@ create table crash_count (
 
 create index crash_count_highest on crash_count (crashes);
 
-comment on table crash_count is 'The number of leases of a job that expired in a row.';
+comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
 comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
 comment on column crash_count.token is
   'The job''s token before the lease to which the row applies.';
-comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
-comment on column crash_count.attempt is 'The attempt whose lease expired.';
-comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+comment on column crash_count.crashed_at is 'When the crash was recorded.';
+comment on column crash_count.attempt is 'The attempt that crashed.';
+comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';

@@ -8,7 +8,7 @@ create table stopped_attempt (
   primary key (job_id, number)
 );
 
-comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
 comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
 comment on column stopped_attempt.number is
   'Position in the error history. The entry may have been removed since.';

@@ -66,7 +66,7 @@ comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponent
 comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
 comment on column jobs.retry_delay is 'Delay before the first retry.';
 comment on column jobs.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
 comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
 comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';

@@ -35,7 +35,7 @@ comment on column queues.retry_backoff is 'Backoff type: fixed, linear or expone
 comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
 comment on column queues.retry_delay is 'Delay before the first retry.';
 comment on column queues.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
   'Time after its run time at which an unfinished job expires; null for no expiry.';

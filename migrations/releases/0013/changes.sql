@@ -810,6 +810,15 @@ begin
   where d.id = any (cancelled);
   perform _forward_external_ids(u.id, u.successor_id)
   from unnest(cancelled, successors) u (id, successor_id);
+  -- The signals are copied, because moving them could wait for a sweep.
+  insert into job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+  select u.successor_id, s.created_at, _now(), s.bytes, true, s.name, s.value
+  from unnest(cancelled, successors) u (id, successor_id)
+  cross join lateral (
+    select * from job_step x
+    where x.job_id = u.id and x.depth = 0 and x.is_signal and x.outcome is null
+    offset 0) s
+  on conflict do nothing;
   return cancelled;
 end
 $$;
@@ -1388,7 +1397,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
+      perform (given ->> 'paused_until')::timestamptz;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
@@ -2958,10 +2967,7 @@ begin
     where o.queue_id = q.id and q.current),
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
-      then nullif(_pause_end(q.id), 'infinity') end,
-    -- The field is omitted if it has the value that _import_queues assumes.
-    'retry_limit_given',
-      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
+      then nullif(_pause_end(q.id), 'infinity') end))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -3591,8 +3597,6 @@ return _has_started(j.token) and (j.attempt > 0 or j.last_error is not null);
 
 comment on function _has_failed is 'Private: returns whether a job without a lease has failed since it got its payload.';
 
-comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given, and so is not a default.';
-
 create or replace function _has_months(period interval)
 returns boolean
 language sql
@@ -3832,12 +3836,6 @@ begin
   from import_id i
   cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
   where i.kind = 'queue' and q.id <> all (existing);
-  insert into given_retry_limit
-  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
-  from import_line l
-  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
-  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
-    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)
@@ -5025,11 +5023,10 @@ create or replace function _max_retry_delay(
 )
 returns interval
 language sql
-stable
-return coalesce(own_max_delay, case
-  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and not _has_given_retry_limit(settings.version)
-  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+immutable
+return greatest(
+  coalesce(own_max_delay, settings.retry_max_delay),
+  coalesce(own_delay, nullif(settings.retry_delay, '500 ms')));
 
 create or replace function _member_jobs(ids bigint[])
 returns bigint[]
@@ -6430,7 +6427,8 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
+    -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
+    known := known || '{retry_limit_given,paused_until}'::text[];
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   elsif type = 'schedule' then
@@ -7335,6 +7333,46 @@ begin
 end
 $$;
 
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  stamp timestamptz;
+  times record;
+begin
+  delete from step_failure f where f.job_id = replaced.id;
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  delete from job_step s
+  where s.job_id = replaced.id and not (s.depth = 0 and s.is_signal and s.outcome is null);
+  -- The row by which sweeps found the remaining signals may have been deleted.
+  update job_step s set sweep_at = _now() where s.job_id = replaced.id and s.sweep_at is null;
+  delete from job_wait w where w.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
+      times := _make_due(replaced.run_at, replaced.resume_at, stamp);
+      replaced.run_at := times.run_at;
+      replaced.resume_at := times.resume_at;
+    end if;
+  end if;
+  return replaced;
+end
+$$;
+
+comment on function _reset_steps is 'Private: deletes the steps, waits and received signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
+
 create or replace function _resolve_key(
   target queue,
   dedup_key text,
@@ -7377,6 +7415,40 @@ begin
     end if;
   end loop;
   outcome := 'inserted';
+end
+$$;
+
+create or replace function _resolve_request(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  -- Valid attempts and keys, which are the usual arguments, need no further check.
+  if r.max_attempts < 1 or not _is_valid_key(r.dedup_key) or not _is_valid_key(r.group_key)
+    or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.dedup_mode, r.dedup_for,
+      r.dedup_max_wait, r.depends_on, r.on_dead) > 0
+    or r.options ?| '{dedup_aligned,dedup_offset}'
+  then
+    r := _checked_request(r);
+    -- A debounced job that replaces no other is due after its quiet period.
+    if r.dedup_mode = 'debounce' then
+      r.delay := least(_fixed_interval(r.dedup_for), _fixed_interval(r.dedup_max_wait));
+    end if;
+  end if;
+  if r.options ->> 'retry_for' is not null then
+    r := _apply_retry_for(target, r);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
+    r.dedup_key := keys.dedup_key;
+    r.group_key := keys.group_key;
+  end if;
+  return r;
 end
 $$;
 
@@ -10401,7 +10473,6 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
-  limit_is_given boolean;
   sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -10431,23 +10502,17 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := retry_max_delay is not null
-    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
-  then
-    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+  if updated is not distinct from before then
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
-  insert into given_retry_limit select updated.version where limit_is_given;
-  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
@@ -10943,8 +11008,6 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay is not null;
-  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
@@ -10968,8 +11031,8 @@ Arguments:
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
-    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. Null means 3 hours.
+    It does not shorten a `retry_delay` that was given for the queue or a job.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -11597,7 +11660,7 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. The call warns if it deletes signals that the job has not received.
+* `replace` overwrites that job. Of its steps, waits and signals, only unreceived signals remain.
   A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
   due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
@@ -11609,9 +11672,10 @@ in any way. A descendant of the predecessor does not wait. If the successor ends
 returns to the predecessor.
 
 If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
-is cancelled with its error. It does not die, cannot be restored, and passes its external ids to the
-successor. So is a predecessor whose delay would postpone its successor. A predecessor is not
-cancelled if it has a parent, unfinished children or a job that names it in `depends_on`.
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids and
+unreceived signals to the successor, whose own signal of the same name takes precedence. A
+predecessor is also cancelled if its delay would postpone its successor. It is never cancelled if it
+has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
@@ -11632,8 +11696,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
-    the call warns.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
+    a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.
@@ -11847,12 +11911,8 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-      if options ->> 'retry_for' is null then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-      else
-        shared := _apply_retry_for(target, shared);
-      end if;
+    if options ->> 'retry_for' is not null then
+      shared := _apply_retry_for(target, shared);
     end if;
     ids := _insert_new_batch(
       target, shared, payloads, priorities, delays, run_ats, headers, groups);
@@ -14102,7 +14162,6 @@ begin
       max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
     options := options - 'retry_for';
   end if;
-  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
@@ -15171,17 +15230,34 @@ begin
 end
 $$;
 
+comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
+
 comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay is not a default. Inserted by create_queue, '
-  'alter_queue and import_jobs.';
+  'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
 
 comment on table group_throttle is 'Usage of group rates. Written by claims.';
+
+comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
+
+comment on table stopping_lease is 'Leases that announce_stop or report_outage has exempted.';
 
 comment on table throttle is
   'Usage of queue limits. A claim appends a row and deletes the previous one.';
 
+comment on column crash_count.attempt is 'The attempt that crashed.';
+
+comment on column crash_count.crashed_at is 'When the crash was recorded.';
+
+comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';
+
+comment on column jobs.retry_max_delay is
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
+
 comment on column mark.lane_id is
   'Id of the lane, or a negative id for the cursor of a sweep.';
+
+comment on column queues.retry_max_delay is
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 
 comment on function _choose_for_round is null;
 
@@ -15210,6 +15286,8 @@ comment on function _evaluate_lane_heads is null;
 comment on function _expired_legacy_tables is null;
 
 comment on function _group_can_start is null;
+
+comment on function _has_given_retry_limit is null;
 
 comment on function _limits_lock_key_0003 is null;
 
@@ -15240,6 +15318,8 @@ comment on function _scan_round_robin is null;
 comment on function _set_write_limit is null;
 
 comment on function _sweep_pause_end is null;
+
+comment on function _warn_of_capped_delay is null;
 
 comment on function _warn_of_months is null;
 
@@ -15273,6 +15353,8 @@ drop function _expired_legacy_tables;
 
 drop function _group_can_start;
 
+drop function _has_given_retry_limit;
+
 drop function _limits_lock_key_0003;
 
 drop function _lock_jobs_to_recover;
@@ -15302,6 +15384,8 @@ drop function _scan_round_robin;
 drop function _set_write_limit;
 
 drop function _sweep_pause_end;
+
+drop function _warn_of_capped_delay;
 
 drop function _warn_of_months;
 

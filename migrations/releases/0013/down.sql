@@ -4,13 +4,10 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {mark, comment}, {throttle, comment}, {group_throttle, comment},
-    {queue, share row exclusive}, {given_retry_limit, comment}}');
+    {queue, share row exclusive}, {given_retry_limit, comment},
+    {crash_count, comment}, {stopped_attempt, comment}, {stopping_lease, comment},
+    {jobs, comment}, {queues, comment}}');
 end $$;
-
--- Release 0012 takes any other limit as given.
-delete from given_retry_limit g
-using queue q
-where q.version = g.version and q.retry_max_delay <> '5 min' and not _is_subscriber();
 
 -- Release 0012 would never delete the recovery cursors, which have the lowest ids.
 delete from mark

@@ -6,7 +6,9 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_job_legacy, exclusive}, {mark, comment}, {throttle, comment},
-    {group_throttle, comment}, {queue, share row exclusive}, {given_retry_limit, comment}}');
+    {group_throttle, comment}, {queue, share row exclusive}, {given_retry_limit, comment},
+    {crash_count, comment}, {stopped_attempt, comment}, {stopping_lease, comment},
+    {jobs, comment}, {queues, comment}}');
 end $$;
 
 create or replace function _link_committed()
@@ -113,11 +115,6 @@ begin
   where j.group_key is not null and j.turn = _turn_holds_slot() and j.linked
     and not _is_subscriber();
 end $$;
-
--- Earlier releases recorded a given retry_max_delay only if it equalled their default.
-insert into given_retry_limit
-select q.version from queue q where q.retry_max_delay <> '5 min' and not _is_subscriber()
-on conflict do nothing;
 
 -- A queue with the former default retries gets the new ones in a new version, so its jobs keep
 -- theirs. An expired lease is retried at once, so more attempts also need a crash limit.

@@ -98,7 +98,10 @@ def result_of(job_id: int, found: JobResult | None) -> Any:
         return found.result
     if found.state == "cancelled":
         raise cancellation(job_id, found.error)
-    parts = f"job {job_id} is dead", found.reason, (found.error or "").partition("\n")[0]
+    headline = (found.error or "").partition("\n")[0]
+    # A death at max_crashes also has this reason, so the message leaves the cause to the error.
+    reason = None if headline and found.reason == "max attempts exceeded" else found.reason
+    parts = f"job {job_id} is dead", reason, headline
     raise JobFailed(
         ": ".join(filter(None, parts)),
         job_id=job_id,

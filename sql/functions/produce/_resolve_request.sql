@@ -2,7 +2,7 @@
 -- settings that retry_for chooses, and with the keys of the queue's policy.
 --
 -- Locks:  none.
--- Raises: as _checked_request, _apply_retry_for, _warn_of_capped_delay and _apply_policy.
+-- Raises: as _checked_request, _apply_retry_for and _apply_policy.
 -- Notes:  The caller has applied _apply_job_options.
 create or replace function _resolve_request(target queue, r job_request)
 returns job_request
@@ -28,8 +28,6 @@ begin
   end if;
   if r.options ->> 'retry_for' is not null then
     r := _apply_retry_for(target, r);
-  elsif r.retry_delay is not null or r.retry_max_delay is not null then
-    perform _warn_of_capped_delay(target, r.retry_delay, r.retry_max_delay);
   end if;
   if target.policy <> 'standard' then
     keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);

@@ -137,8 +137,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
-    the call warns.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
+    a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.

@@ -159,12 +159,8 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-      if options ->> 'retry_for' is null then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-      else
-        shared := _apply_retry_for(target, shared);
-      end if;
+    if options ->> 'retry_for' is not null then
+      shared := _apply_retry_for(target, shared);
     end if;
     ids := _insert_new_batch(
       target, shared, payloads, priorities, delays, run_ats, headers, groups);

@@ -39,7 +39,6 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
-  limit_is_given boolean;
   sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -69,23 +68,17 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := retry_max_delay is not null
-    or (_has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
-  then
-    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+  if updated is not distinct from before then
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
-  insert into given_retry_limit select updated.version where limit_is_given;
-  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then

@@ -75,8 +75,6 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay is not null;
-  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
@@ -100,8 +98,8 @@ Arguments:
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 3 hours or the `retry_delay`
-    of the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. Null means 3 hours.
+    It does not shorten a `retry_delay` that was given for the queue or a job.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.

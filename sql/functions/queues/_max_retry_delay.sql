@@ -3,7 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The default limit does not shorten retry_delay.
+-- Notes:  retry_max_delay only stops the growth of a given retry_delay. A queue's delay of 500 ms
+--         is the default, which a lower limit does shorten.
 create or replace function _max_retry_delay(
   own_delay interval,
   own_max_delay interval,
@@ -11,8 +12,7 @@ create or replace function _max_retry_delay(
 )
 returns interval
 language sql
-stable
-return coalesce(own_max_delay, case
-  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and not _has_given_retry_limit(settings.version)
-  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+immutable
+return greatest(
+  coalesce(own_max_delay, settings.retry_max_delay),
+  coalesce(own_delay, nullif(settings.retry_delay, '500 ms')));

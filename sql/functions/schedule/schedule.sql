@@ -56,7 +56,6 @@ begin
       max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
     options := options - 'retry_for';
   end if;
-  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);

@@ -60,7 +60,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
+      perform (given ->> 'paused_until')::timestamptz;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');

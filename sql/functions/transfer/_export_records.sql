@@ -56,10 +56,7 @@ begin
     where o.queue_id = q.id and q.current),
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
-      then nullif(_pause_end(q.id), 'infinity') end,
-    -- The field is omitted if it has the value that _import_queues assumes.
-    'retry_limit_given',
-      nullif(_has_given_retry_limit(q.version), q.retry_max_delay <> '5 min')))::text
+      then nullif(_pause_end(q.id), 'infinity') end))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 

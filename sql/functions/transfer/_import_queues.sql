@@ -72,12 +72,6 @@ begin
   from import_id i
   cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
   where i.kind = 'queue' and q.id <> all (existing);
-  insert into given_retry_limit
-  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
-  from import_line l
-  -- Releases before 0013 had a default of 5 minutes, and wrote the field only for that value.
-  where l.type = 'queue' and coalesce((l.fields ->> 'retry_limit_given')::boolean,
-    (l.fields ->> 'retry_max_delay')::interval <> '5 min');
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)

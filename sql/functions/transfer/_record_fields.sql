@@ -43,7 +43,8 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
+    -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
+    known := known || '{retry_limit_given,paused_until}'::text[];
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   elsif type = 'schedule' then

@@ -8,10 +8,9 @@ from pgq_sql._db import _server_warnings
 from support.client.drivers import DRIVERS, KINDS
 from support.commands.cli import pgq
 
-CONFLICT = {"retry_delay": timedelta(hours=1), "retry_max_delay": timedelta(minutes=1)}
-CAPPED = (
-    'retry_max_delay (00:01:00) shortens retry_delay (01:00:00): queue "q".'
-    " Raise retry_max_delay, or lower retry_delay."
+CONFLICT = {"retry_for": timedelta(hours=1), "expires_in": timedelta(minutes=1)}
+WARNING = (
+    "expires_in (00:01:00) shortens retry_for (01:00:00). Raise expires_in, or lower retry_for."
 )
 
 
@@ -26,7 +25,7 @@ def logged(caplog, monkeypatch):
 def test_a_repeated_warning_is_logged_once(client, logged):
     client.enqueue("q", **CONFLICT)
     client.enqueue("q", **CONFLICT)
-    assert logged() == [CAPPED]
+    assert logged() == [WARNING]
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
@@ -35,12 +34,12 @@ def test_connection_of_the_caller(client, database, logged, driver):
         app.call("enqueue", "q", **CONFLICT)
         app.commit()
     other_driver = any(name in driver for name in ("psycopg2", "asyncpg", "pg8000"))
-    assert logged() == ([] if other_driver else [CAPPED])
+    assert logged() == ([] if other_driver else [WARNING])
 
 
 def test_cli(client, database):
-    result = pgq(database, "alter", "q", "--retry-delay", "1h", "--retry-max-delay", "1m")
-    assert result.err == f"pgq: warning: {CAPPED}\n"
+    result = pgq(database, "alter", "q", "--retry-for", "1h", "--expires-in", "1m")
+    assert result.err == f"pgq: warning: {WARNING}\n"
 
 
 def test_a_parent_that_ran_after_its_children_gets_no_warning(client, logged):

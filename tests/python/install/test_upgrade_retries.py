@@ -7,7 +7,7 @@ import pytest
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.upgrade import column, installed, migrate, value
 
-MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
+HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 UNDER_0012 = """
 select create_queue('plain'), create_queue('explicit', max_attempts => 5, max_running => 3),
   create_queue('limited', options => '{"max_crashes": 4}'), create_queue('dropped');
@@ -24,7 +24,7 @@ from queues q"""
 JOBS = "select to_jsonb(j) - '{job_id,enqueued_at,run_at}'::text[] from jobs j order by queue"
 FIRST_DELAYS = """select name, mean / 4 from unnest('{delay,5min,1h,3h}'::text[]) name,
   retry_window(name)"""
-DELAYS = {"delay": DAY, "5min": 5 * MINUTE, "1h": HOUR, "3h": 3 * HOUR}
+DELAYS = dict.fromkeys(("delay", "5min", "1h", "3h"), DAY)
 
 
 @pytest.fixture(scope="module")
@@ -55,15 +55,10 @@ def test_only_queues_with_the_former_defaults_change(conn, database, tmp_path):
     attempts = "select max_attempts from jobs where queue = 'plain' order by job_id"
     assert column(conn, attempts) == [5, 25]
 
-    # The new limit is a default, and so does not shorten the delay.
-    conn.execute("select alter_queue('plain', max_attempts => 2, retry_delay => '1 day')")
-    assert value(conn, "select mean from retry_window('plain')") == DAY
 
-
-def test_limits_keep_their_meaning_in_each_direction(conn):
-    for release in NEWEST, "0012", NEWEST:
-        migrate(conn, release)
-        assert dict(conn.execute(FIRST_DELAYS).fetchall()) == DELAYS
+def test_stored_limits_no_longer_shorten_delays(conn):
+    migrate(conn)
+    assert dict(conn.execute(FIRST_DELAYS).fetchall()) == DELAYS
 
 
 def test_an_import_keeps_the_settings_of_an_older_export(conn):

@@ -41,10 +41,10 @@ def cluster(router_server, server, template):
 
 
 def test_a_warning_passes_through_the_router(cluster, caplog):
-    cluster.place("capped", 1)
+    cluster.place("hasty", 1)
     with Client(cluster.dsn) as client:
-        client.alter_queue("capped", retry_delay=timedelta(hours=1), retry_max_delay=timedelta(0))
-    assert "shortens retry_delay (01:00:00)" in caplog.text
+        client.alter_queue("hasty", retry_for=timedelta(hours=1), expires_in=timedelta(minutes=1))
+    assert "shortens retry_for (01:00:00)" in caplog.text
 
 
 @pytest.mark.parametrize("routed", [False, True])

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 from starlette.testclient import TestClient
 
-from pgq_sql import UNLIMITED, AbandonLease, Client, CrashingJob, Worker
+from pgq_sql import UNLIMITED, AbandonLease, Client, CrashingJob, JobFailed, Worker
 from pgq_sql._db._server_warnings import _log_once
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.web import create_app
@@ -79,6 +79,13 @@ def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplo
         f"dead-lettering job {job_id}: max_crashes reached: the job crashed 4 times in a row"
         in caplog.messages
     )
+
+
+def test_a_wait_for_the_job_names_the_crashes(client, job_id):
+    client.alter_queue("q", max_crashes=4)
+    crash(client, job_id, times=4)
+    with pytest.raises(JobFailed, match="is dead: max_crashes reached: the job crashed 4 times"):
+        client.wait(job_id)
 
 
 def test_the_cli_shows_the_crash_limit_before_the_reason(client, job_id, database):

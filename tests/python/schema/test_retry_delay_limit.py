@@ -1,4 +1,4 @@
-"""The default retry_max_delay yields to retry_delay. One that was set applies, with a warning."""
+"""retry_max_delay stops the growth of a given retry_delay, but does not shorten it."""
 
 from datetime import timedelta
 
@@ -28,49 +28,33 @@ def first_delay(conn):
 
 
 @pytest.mark.parametrize(
-    ("created", "altered", "delay", "limit", "warnings"),
+    ("created", "altered", "delay", "limit"),
     [
-        (LONG, {}, DAY, LIMIT, 0),
-        ({}, LONG, DAY, LIMIT, 0),
-        (LONG, {"retry_delay": 2 * DAY}, 2 * DAY, LIMIT, 0),
-        (LONG, {"retry_delay": MINUTE}, MINUTE, LIMIT, 0),
-        (LONG | {"retry_max_delay": DAY}, {"retry_delay": MINUTE}, MINUTE, DAY, 0),
-        (LONG | {"retry_max_delay": MINUTE}, {"notify": False}, MINUTE, MINUTE, 1),
-        (LONG | {"retry_max_delay": LIMIT}, {}, LIMIT, LIMIT, 1),
-        (LONG | {"retry_max_delay": MINUTE}, {"reset": ["retry_max_delay"]}, DAY, LIMIT, 1),
-        (LONG, {"retry_max_delay": LIMIT}, LIMIT, LIMIT, 1),
-        ({"retry_max_delay": MINUTE}, LONG, MINUTE, MINUTE, 1),
-        (GIVEN, LONG, LIMIT, LIMIT, 1),
-        ({"retry_max_delay": 5 * MINUTE}, LONG, 5 * MINUTE, 5 * MINUTE, 1),
-        (LONG | GIVEN, {"notify": False}, LIMIT, LIMIT, 1),
-        (LONG | GIVEN, {"retry_max_delay": 2 * DAY}, DAY, 2 * DAY, 1),
-        (LONG | GIVEN, {"reset": ["retry_max_delay"]}, DAY, LIMIT, 1),
-        ({"retry_max_delay": 0 * MINUTE}, {}, 0 * MINUTE, 0 * MINUTE, 0),
+        (LONG, {}, DAY, LIMIT),
+        ({}, LONG, DAY, LIMIT),
+        (LONG, {"retry_delay": MINUTE}, MINUTE, LIMIT),
+        (LONG | GIVEN, {}, DAY, LIMIT),
+        (LONG, {"retry_max_delay": MINUTE}, DAY, MINUTE),
+        (GIVEN, LONG, DAY, LIMIT),
+        ({"retry_max_delay": 0 * MINUTE}, {}, 0 * MINUTE, 0 * MINUTE),
     ],
 )
-def test_queue(client, conn, warned, created, altered, delay, limit, warnings):
+def test_queue(client, conn, warned, created, altered, delay, limit):
     client.create_queue("r", **created, max_attempts=2, retry_jitter=(1, 1), conn=conn)
     client.alter_queue("r", **altered, conn=conn)
     client.enqueue("r", conn=conn)
     assert first_delay(conn) == delay
     shown = "select retry_max_delay, mean from pgq_sql.queues, pgq_sql.retry_window(queue)"
     assert conn.execute(f"{shown} where queue = 'r'").fetchone() == (limit, delay)
-    assert warned == ["01JQ1"] * warnings
+    assert warned == []
 
 
 @pytest.mark.parametrize("way", ["enqueue", "enqueue_many", "enqueue_tree", "schedule"])
 @pytest.mark.parametrize(
-    ("queue", "job", "delay"),
-    [
-        ({}, LONG, DAY),
-        ({"retry_delay": 30 * MINUTE}, LONG, DAY),
-        ({"retry_max_delay": MINUTE}, LONG, MINUTE),
-        (GIVEN, LONG, LIMIT),
-        ({}, LONG | {"retry_max_delay": LIMIT}, LIMIT),
-        (LONG, {"retry_max_delay": MINUTE}, MINUTE),
-    ],
+    ("queue", "job"),
+    [({}, LONG), (GIVEN, LONG), ({"retry_for": DAY}, LONG), ({}, LONG | GIVEN), (LONG, GIVEN)],
 )
-def test_job(client, conn, warned, way, queue, job, delay):
+def test_job(client, conn, warned, way, queue, job):
     client.create_queue("r", **queue, retry_jitter=(1, 1), conn=conn)
     if way == "schedule":
         client.schedule("s", "r", every=DAY, **job, conn=conn)
@@ -78,38 +62,25 @@ def test_job(client, conn, warned, way, queue, job, delay):
         client.enqueue_tree({"queue": "r", **job}, conn=conn)
     else:
         getattr(client, way)("r", [1], **job, conn=conn)
-    assert warned == ["01JQ1"] * (delay < DAY)
+    assert warned == []
     if way == "schedule":
         client.run_schedule("s", conn=conn)
-    assert first_delay(conn) == delay
+    assert first_delay(conn) == DAY
 
 
-def test_jobs_keep_the_limit_of_their_enqueue_also_in_an_export(client, conn):
-    client.create_queue("r", **LONG, retry_jitter=(1, 1))
-    for change in GIVEN, {"reset": ["retry_max_delay"]}, GIVEN:
-        client.enqueue("r")
-        assert client.alter_queue("r", **change) is True
-        assert client.alter_queue("r", **change) is False
-    lines = list(client.export_jobs(["r"]))
-    client.purge_queue("r")
-    client.drop_queue("r")
-    client.import_jobs(lines)
-    client.enqueue("r")
-    with conn.transaction():
-        conn.execute(FROZEN)
-        conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('r', 'w', 4)")
-        delays = "select array(select run_at - now() from pgq_sql.jobs order by job_id)"
-        assert conn.execute(delays).fetchone() == ([DAY, LIMIT] * 2,)
+def test_the_limit_stops_the_growth(client):
+    client.create_queue("r", **LONG, **GIVEN, max_attempts=4, retry_jitter=(1, 1))
+    assert client.retry_window("r").mean == 3 * DAY
 
 
-@pytest.mark.parametrize(("limit", "delay"), [(None, DAY), (LIMIT, LIMIT)])
+@pytest.mark.parametrize("limit", [None, LIMIT])
 @pytest.mark.usefixtures("warned")
-def test_dead_letter(client, conn, limit, delay):
+def test_dead_letter(client, conn, limit):
     client.create_queue("r", dead_letter_queue="q", retry_jitter=(1, 1), conn=conn)
     client.enqueue("r", **LONG, retry_max_delay=limit, conn=conn)
     conn.execute("select pgq_sql.dead_letter(job_id, token) from pgq_sql.claim('r', 'w')")
     conn.execute("select pgq_sql.redrive_queue('q')")
-    assert first_delay(conn) == delay
+    assert first_delay(conn) == DAY
 
 
 def test_outbox(client, conn, warned):

@@ -173,7 +173,7 @@ def test_a_copy_keeps_a_long_retry_delay(client, conn, database, limit):
     conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('q', 'w', 2)")
     copy = client.get_job(2)
     assert copy.retry_delay == timedelta(hours=1)
-    assert (copy.run_at - copy.enqueued_at < copy.retry_delay) == (limit is not None)
+    assert copy.run_at - copy.enqueued_at >= copy.retry_delay
 
 
 def test_a_copy_needs_the_producer_capability(client, role):

@@ -83,8 +83,8 @@ class Controlling(BaseClient):
             retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential` (the default).
             retry_factor: The growth factor of exponential backoff, 1 to 1000. The default is 2.
             retry_delay: The delay before the first retry. The default is 0.5 seconds.
-            retry_max_delay: The longest retry delay, before jitter. The default is 3 hours or the
-                job's `retry_delay`, whichever is longer.
+            retry_max_delay: The delay at which the backoff stops growing, before jitter. The
+                default is 3 hours. It does not shorten a given `retry_delay`.
             retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10. The
                 default is `(0.8, 1.2)`.
             expires_in: How long after it is first due an unfinished job expires and becomes dead,
