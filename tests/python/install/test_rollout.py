@@ -155,8 +155,8 @@ def test_an_export_goes_to_the_current_release_and_back(server, old_database, da
 
     def records(export):
         _, *found, _ = map(json.loads, export.splitlines())
-        # An import dates no queue in the future.
-        return [one | {"created_at": None} for one in found]
+        # An import dates no queue in the future, and since 0013 ignores retry_limit_given.
+        return [one | {"created_at": None, "retry_limit_given": None} for one in found]
 
     sample = (FOLDER / VERSIONS[PREVIOUS_PACKAGE] / "export.jsonl").read_text("utf-8")
     first = copied(sample, PREVIOUS_PACKAGE, old_database)
