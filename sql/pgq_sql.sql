@@ -440,8 +440,8 @@ set local pgq_install.added_functions = '{
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
 "_job_timeout(job,bigint,interval)", "_job_writes()", "_jobs_checked_past_head()",
-"_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
-"_json_digest(jsonb)", "_json_field(text,jsonb)",
+"_jobs_to_import()", "_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])",
+"_json_bytes(jsonb)", "_json_digest(jsonb)", "_json_field(text,jsonb)",
 "_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
 "_keep_unwanted()", "_keep_without_cause(bigint)",
 "_keeps_position(job,job_request,timestamp with time zone)",
@@ -847,17 +847,18 @@ set local pgq_install.added_relations = '{
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
 {import_id,4c575e94f922c8f3db8a2f786ac008ed}, {import_line,1174dc0ffde7ff3fad0bfee80b40d01a},
-{job,0abade3b950e5f1a84b9daa2e5c5cd95}, {job_count,1a84947dc90810cf6f51aae200613cc0},
-{job_error,870ceb8e74e2eea71853a2c19c13cd1d}, {job_errors,c18f6a4319fa316b6801b6719d1da9df},
-{job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd}, {job_id_seq,d41d8cd98f00b204e9800998ecf8427e},
-{job_link,85661f693c6778b10c431d68ca8dff12}, {job_request,fc2be251008e1633f91dfe64fba3c8df},
-{job_retention,47682c06cc57c8a6aebd2e4d1bb09c39}, {job_step,f11de2b4163aee8a59c387b4cc00e3b8},
-{job_wait,83aeff164f95a7a44bab57fbbc285b35}, {jobs,f9d3b2a6e3d210082e318a56e1d34fb0},
-{lane,11f23d1f779b56772fb1acb75207eeb7}, {last_sweep,7b75fa65f63fab22e8455ef62402d870},
-{link,c1073faac5aacd48a75467a452fd22ab}, {loose_end,190c85d7e65cffcaf8853c42ae939139},
-{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,e9c752d862ee5af858b3b465afc6c1b2},
-{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
-{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{imported_job,71062291443960466808a2d1d6d94af4}, {job,0abade3b950e5f1a84b9daa2e5c5cd95},
+{job_count,1a84947dc90810cf6f51aae200613cc0}, {job_error,870ceb8e74e2eea71853a2c19c13cd1d},
+{job_errors,c18f6a4319fa316b6801b6719d1da9df}, {job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd},
+{job_id_seq,d41d8cd98f00b204e9800998ecf8427e}, {job_link,85661f693c6778b10c431d68ca8dff12},
+{job_request,fc2be251008e1633f91dfe64fba3c8df}, {job_retention,47682c06cc57c8a6aebd2e4d1bb09c39},
+{job_step,f11de2b4163aee8a59c387b4cc00e3b8}, {job_wait,83aeff164f95a7a44bab57fbbc285b35},
+{jobs,f9d3b2a6e3d210082e318a56e1d34fb0}, {lane,11f23d1f779b56772fb1acb75207eeb7},
+{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {link,c1073faac5aacd48a75467a452fd22ab},
+{loose_end,190c85d7e65cffcaf8853c42ae939139}, {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086},
+{mark,e9c752d862ee5af858b3b465afc6c1b2}, {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {passed_over,3e84f3c72b916ef1d2cab6c8b14fa408},
+{passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,0accc439407b9b278f1db6d4b310a61b}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
 {queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
@@ -2909,6 +2910,26 @@ comment on table import_id is 'Ids assigned by running imports. Deleted before t
 comment on column import_id.old_id is 'Id in the export.';
 comment on column import_id.new_id is 'Id in this database.';
 comment on column import_id.kind is 'job, queue or settings.';
+
+-- imported_job: the jobs that imports have added to a queue, so that no import adds them again.
+--
+-- A row outlives its job, because a finished job must not run again. Only a purge of the job or a
+-- drop of the queue deletes it. The table is not exported.
+create table imported_job (
+  queue_id bigint not null,
+  old_id bigint not null,
+  digest bigint not null,
+  job_id bigint not null,
+  primary key (queue_id, old_id, digest)
+);
+
+create index imported_job_copy on imported_job (job_id);
+
+comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
+comment on column imported_job.queue_id is 'Id of the queue, or 0 for a job of a dropped queue.';
+comment on column imported_job.old_id is 'Id of the job in the export.';
+comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
+comment on column imported_job.job_id is 'Id of the job in this database.';
 
 -- moved_jobs: the old ids of the jobs that have moved to another shard, up to 10,000 in each row.
 create table moved_jobs (
@@ -5438,6 +5459,7 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
@@ -5529,6 +5551,7 @@ begin
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
+    'imported_job',
     'stopped_attempt']);
 end
 $$;
@@ -18587,6 +18610,8 @@ begin
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
     where x.queue_id = queue_id limit n for update skip locked));
+  delete from imported_job d where d.ctid = any (array(
+    select x.ctid from imported_job x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end
@@ -30461,7 +30486,7 @@ comment on function _queue_option_names is 'Private: returns the keys that `opti
 -- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
 -- are deleted only if `running` is true.
 --
--- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
+-- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs; their rows of imported_job.
 -- Raises: nothing.
 -- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
@@ -30500,6 +30525,8 @@ begin
   into ids, linked, items
   from removed r;
   perform _clean_up_jobs('cancelled', items, linked, ids);
+  -- An import can now restore these jobs.
+  delete from imported_job i where i.job_id = any (ids);
   return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
@@ -38296,6 +38323,10 @@ as $$
       '(old_id, kind)'),
     ('import_line_type', 'import_line', 'plain',
       '(type)'),
+    ('imported_job_pkey', 'imported_job', 'primary',
+      '(queue_id, old_id, digest)'),
+    ('imported_job_copy', 'imported_job', 'plain',
+      '(job_id)'),
     ('job_pkey', 'job', 'primary',
       '(id)'),
     ('job_claim', 'job', 'plain',
@@ -38803,7 +38834,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -39137,7 +39168,7 @@ comment on function _storage_findings is 'Private: returns the findings of docto
 
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _import_queues, _import_external_ids, _import_keys, _import_live_jobs and
+-- Locks:  as _lock_queue_table, _import_external_ids, _import_keys, _import_live_jobs and
 --         _import_schedule_records.
 -- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
 --         _import_schedule_records.
@@ -39157,6 +39188,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A concurrent import of the same jobs must have ended before this one looks for them.
+  perform _lock_queue_table();
   skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
@@ -39284,6 +39317,11 @@ begin
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
   where q.id = any (existing) and q.current;
+
+  insert into imported_job (queue_id, old_id, digest, job_id)
+  select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
+  -- A job is imported again if its tree is.
+  on conflict do nothing;
 
   delete from import_id where true;
   return query
@@ -40256,7 +40294,7 @@ begin
     continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder
-        using errcode = 'JQ004', hint = 'Check whether the jobs were already imported.';
+        using errcode = 'JQ004', hint = 'Delete that job, or edit the external id in the file.';
     end if;
     perform _assign_external_id(wanted.queue_id, wanted.external_id, _imported_id(wanted.job_id));
   end loop;
@@ -40453,7 +40491,7 @@ comment on function _import_live_jobs is 'Private: inserts the live jobs of an i
 
 -- _import_queues: inserts the queue records of an import. Returns the ids of queues that existed.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  the rows that it writes. The caller has called _lock_queue_table.
 -- Raises: JQ004 if an existing queue has another policy; as alter_queue.
 -- Notes:  An existing queue keeps its current version. It gets the imported ones for their jobs.
 --         These get its keep_dead, because a dropped queue uses that of its highest version.
@@ -40467,7 +40505,6 @@ declare
   existing bigint[] := '{}'::bigint[];
   source record;
 begin
-  perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
       r.current, l.fields -> 'options' as options,
@@ -40736,6 +40773,31 @@ return hashtextextended(
 
 comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
 
+-- _jobs_to_import: returns the key in imported_job of each job of the running import.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The id is not enough, because another database uses the same ids. The digest covers no
+--         state, so it is the same in a later export. It is stored, so later releases must compute
+--         the same values.
+create or replace function _jobs_to_import()
+returns table (queue_id bigint, old_id bigint, digest bigint)
+language sql
+stable
+set search_path from current
+as $$
+  select
+    coalesce((select q.id from queue q where q.name = l.fields ->> 'queue' and q.current), 0),
+    l.id,
+    hashtextextended(jsonb_build_array(
+      l.fields -> 'queue', extract(epoch from (l.fields ->> 'enqueued_at')::timestamptz),
+      l.fields -> 'headers', l.fields -> 'payload')::text, 0)
+  from import_line l
+  where l.type in ('job', 'dead_job', 'done_job')
+$$;
+
+comment on function _jobs_to_import is 'Private: returns the key in imported_job of each job of the running import.';
+
 -- _json_field: returns an object with one field, or an empty object if the value is SQL null.
 --
 -- Locks:  none.
@@ -40961,16 +41023,15 @@ return set_config(_setting_name('import'), n::text, true);
 
 comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
 
--- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
--- returns their number.
+-- _skip_stored_jobs: removes from an import the jobs that their queue still has or that an earlier
+-- import has added, and returns their number.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
---         nevertheless if the stored job has never been claimed or has been cancelled. A dead
---         letter counts as claimed, because a purge of the queue in which it died leaves it.
+--         nevertheless if the stored job has been cancelled.
 --         A job that has ended without a row is recognized by the external id of its successor. A
 --         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -40995,26 +41056,32 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers,
-          j.token > 0 or _is_dead_letter(j.payload)
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, false
         from job j
         where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, false
         from dead_job d
         where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome <> 'acked'
         from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, cancelled)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
         and s.settings = (l.fields ->> 'settings')::bigint
         and s.payload = l.fields -> 'payload'
         and s.headers is not distinct from l.fields -> 'headers'
-        and (s.ran or l.type <> 'job'))
+        and not (s.cancelled and l.type = 'job'))
+    union
+    select k.old_id
+    from _jobs_to_import() k
+    where exists (
+      select from imported_job i
+      where (i.queue_id, i.old_id, i.digest) = (k.queue_id, k.old_id, k.digest)
+      offset 0)
     union
     select r.job_id
     from import_line l
@@ -41054,7 +41121,7 @@ begin
 end
 $$;
 
-comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
+comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has or that an earlier import has added, and returns their number.';
 
 -- _steps_digest: returns a hash of a job's steps, failures, waits, signals and own retries, or 0
 -- without any.
@@ -41282,10 +41349,11 @@ In an existing queue, ready jobs follow the backlog, but groups are ordered by t
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead letter or a dead, done or claimed job is skipped if its queue has one with the same id,
-`enqueued_at`, settings, payload and headers, or if its external id names its dead letter. A live
-job that has been cancelled since the export is not skipped. Nor is a live or dead job whose tree or
-dependencies include an imported job, but its copy has no external id or dedup key.
+A job is identified by its id in the export, `enqueued_at`, payload and headers. It is skipped if an
+earlier import has added it to the queue, unless `purge_queue` has deleted that copy. It is also
+skipped if the queue still has the original, unless that has been cancelled since the export, or if
+its external id names its dead letter. A live or dead job whose tree or dependencies include an
+imported job is never skipped, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
 `released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.

@@ -35,7 +35,7 @@ FEATURES = {
     "Topics": "subscription remote_subscription",
     "Monitoring": "worker_report queue_minute task_minute death_count",
     "Sweeps and failover": "last_sweep sweep_cursor epoch timeline lost_ids",
-    "Imports and moves": "import_line import_id moved_jobs",
+    "Imports and moves": "import_line import_id imported_job moved_jobs",
     "The installation": "access_grant routine",
 }
 """The names of the files in sql/tables, by feature."""

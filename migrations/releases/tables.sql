@@ -888,6 +888,16 @@ alter table import_id set unlogged, replica identity full;
 
 create index import_id_old on import_id (old_id, kind);
 
+create table imported_job (
+  queue_id bigint not null,
+  old_id bigint not null,
+  digest bigint not null,
+  job_id bigint not null,
+  primary key (queue_id, old_id, digest)
+);
+
+create index imported_job_copy on imported_job (job_id);
+
 create table moved_jobs (
   first_id bigint not null,
   last_id bigint primary key,

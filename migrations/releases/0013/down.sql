@@ -67,3 +67,4 @@ begin
 end $$;
 
 -- At the next downgrade.
+drop table if exists imported_job;

@@ -11,6 +11,33 @@ begin
     {jobs, comment}, {queues, comment}}');
 end $$;
 
+-- A downgrade keeps this table for running calls, so it may exist.
+create table if not exists imported_job (
+  queue_id bigint not null,
+  old_id bigint not null,
+  digest bigint not null,
+  job_id bigint not null,
+  primary key (queue_id, old_id, digest)
+);
+create index if not exists imported_job_copy on imported_job (job_id);
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format(
+      'grant select on imported_job to %s',
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from pg_class c
+    cross join lateral aclexplode(c.relacl) x
+    where c.oid = 'job_step'::regclass and x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;
+
 create or replace function _link_committed()
 returns trigger
 language plpgsql
@@ -35,6 +62,9 @@ $$;
 
 -- A subscriber receives each of the following changes from its publisher.
 do $$ begin perform _move_legacy_history(); end $$;
+
+-- After a downgrade, a purge has left these rows, and no import could restore its jobs.
+delete from imported_job where not _is_subscriber();
 
 -- Only an installation that had a queue under release 0002 can have these rows.
 do $$

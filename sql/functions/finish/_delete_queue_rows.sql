@@ -57,6 +57,8 @@ begin
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
     where x.queue_id = queue_id limit n for update skip locked));
+  delete from imported_job d where d.ctid = any (array(
+    select x.ctid from imported_job x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end

@@ -27,7 +27,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',

@@ -76,6 +76,7 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
@@ -168,6 +169,7 @@ begin
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
+    'imported_job',
     'stopped_attempt']);
 end
 $$;

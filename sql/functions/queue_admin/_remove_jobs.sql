@@ -1,7 +1,7 @@
 -- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
 -- are deleted only if `running` is true.
 --
--- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
+-- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs; their rows of imported_job.
 -- Raises: nothing.
 -- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
@@ -40,6 +40,8 @@ begin
   into ids, linked, items
   from removed r;
   perform _clean_up_jobs('cancelled', items, linked, ids);
+  -- An import can now restore these jobs.
+  delete from imported_job i where i.job_id = any (ids);
   return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;

@@ -1,6 +1,6 @@
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _import_queues, _import_external_ids, _import_keys, _import_live_jobs and
+-- Locks:  as _lock_queue_table, _import_external_ids, _import_keys, _import_live_jobs and
 --         _import_schedule_records.
 -- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
 --         _import_schedule_records.
@@ -20,6 +20,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A concurrent import of the same jobs must have ended before this one looks for them.
+  perform _lock_queue_table();
   skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
@@ -147,6 +149,11 @@ begin
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
   where q.id = any (existing) and q.current;
+
+  insert into imported_job (queue_id, old_id, digest, job_id)
+  select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
+  -- A job is imported again if its tree is.
+  on conflict do nothing;
 
   delete from import_id where true;
   return query

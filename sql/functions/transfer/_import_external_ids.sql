@@ -24,7 +24,7 @@ begin
     continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder
-        using errcode = 'JQ004', hint = 'Check whether the jobs were already imported.';
+        using errcode = 'JQ004', hint = 'Delete that job, or edit the external id in the file.';
     end if;
     perform _assign_external_id(wanted.queue_id, wanted.external_id, _imported_id(wanted.job_id));
   end loop;

@@ -1,6 +1,6 @@
 -- _import_queues: inserts the queue records of an import. Returns the ids of queues that existed.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  the rows that it writes. The caller has called _lock_queue_table.
 -- Raises: JQ004 if an existing queue has another policy; as alter_queue.
 -- Notes:  An existing queue keeps its current version. It gets the imported ones for their jobs.
 --         These get its keep_dead, because a dropped queue uses that of its highest version.
@@ -14,7 +14,6 @@ declare
   existing bigint[] := '{}'::bigint[];
   source record;
 begin
-  perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
       r.current, l.fields -> 'options' as options,

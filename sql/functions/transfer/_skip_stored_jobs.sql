@@ -1,13 +1,12 @@
--- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
--- returns their number.
+-- _skip_stored_jobs: removes from an import the jobs that their queue still has or that an earlier
+-- import has added, and returns their number.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
---         nevertheless if the stored job has never been claimed or has been cancelled. A dead
---         letter counts as claimed, because a purge of the queue in which it died leaves it.
+--         nevertheless if the stored job has been cancelled.
 --         A job that has ended without a row is recognized by the external id of its successor. A
 --         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -32,26 +31,32 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers,
-          j.token > 0 or _is_dead_letter(j.payload)
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, false
         from job j
         where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, false
         from dead_job d
         where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome <> 'acked'
         from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, cancelled)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
         and s.settings = (l.fields ->> 'settings')::bigint
         and s.payload = l.fields -> 'payload'
         and s.headers is not distinct from l.fields -> 'headers'
-        and (s.ran or l.type <> 'job'))
+        and not (s.cancelled and l.type = 'job'))
+    union
+    select k.old_id
+    from _jobs_to_import() k
+    where exists (
+      select from imported_job i
+      where (i.queue_id, i.old_id, i.digest) = (k.queue_id, k.old_id, k.digest)
+      offset 0)
     union
     select r.job_id
     from import_line l

@@ -92,10 +92,11 @@ In an existing queue, ready jobs follow the backlog, but groups are ordered by t
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead letter or a dead, done or claimed job is skipped if its queue has one with the same id,
-`enqueued_at`, settings, payload and headers, or if its external id names its dead letter. A live
-job that has been cancelled since the export is not skipped. Nor is a live or dead job whose tree or
-dependencies include an imported job, but its copy has no external id or dedup key.
+A job is identified by its id in the export, `enqueued_at`, payload and headers. It is skipped if an
+earlier import has added it to the queue, unless `purge_queue` has deleted that copy. It is also
+skipped if the queue still has the original, unless that has been cancelled since the export, or if
+its external id names its dead letter. A live or dead job whose tree or dependencies include an
+imported job is never skipped, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
 `released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.

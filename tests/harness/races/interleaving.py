@@ -26,7 +26,7 @@ begin
     job_retention, failure_hook, follow_up, step_failure, dead_purge, dead_scan, job_step,
     attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
     crash_count, passed_producer, stopping_lease, stopped_attempt, retry_state,
-    discarded_job, queue_option, queue_pause,
+    discarded_job, imported_job, queue_option, queue_pause,
     queue}'::regclass[]
   loop
     execute format('delete from %s', relation);

@@ -115,8 +115,10 @@ def test_arguments_are_stored_as_given(client, conn, program):
 
 def test_text_survives_pipes(client):
     pgq("enqueue", "q", "-", stdin=json.dumps(PAYLOAD, ensure_ascii=False).encode())
-    pgq("import", "-", stdin=pgq("export"))
-    assert [job["payload"] for job in json.loads(pgq("jobs", "--json"))] == [PAYLOAD] * 2
+    export = pgq("export")
+    client.purge_queue("q")
+    pgq("import", "-", stdin=export)
+    assert [job["payload"] for job in json.loads(pgq("jobs", "--json"))] == [PAYLOAD]
     assert b"\r" not in pgq("sql")
 
 

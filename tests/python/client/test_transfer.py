@@ -91,6 +91,17 @@ def test_round_trip_keeps_records_and_order(lines, database, client, other, targ
     assert drain(target) == expected
 
 
+def test_a_repeated_import_adds_only_versions_of_settings(lines, database, other, target):
+    def records(client):
+        return [each for each in comparable(client.export_jobs())[:-1] if each["type"] != "queue"]
+
+    text = pgq(database, "export").out
+    pgq(other, "import", "-", text=text)
+    imported = records(target)
+    assert json.loads(pgq(other, "import", "-", "--json", text=text).out)["existing_job"] == 16
+    assert records(target) == imported
+
+
 def test_order_survives_a_long_import_into_a_busy_queue(lines, client, other, target, connect):
     target.create_queue("q")
     with connect(other, autocommit=False) as importer:
@@ -139,6 +150,8 @@ def test_bad_input_names_its_line_and_changes_nothing(lines, other, target, conn
 
 
 def test_what_cannot_be_carried_is_rejected_or_reported(lines, database, client):
+    client.purge_queue("q")
+    client.enqueue("q", {}, dedup_key="key")
     with pytest.raises(PgqError, match="already holds the dedup key"):
         client.import_jobs(lines)
     client.alter_queue("letters", policy="short")

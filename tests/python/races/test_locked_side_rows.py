@@ -19,6 +19,7 @@ QUEUE_ROWS = {
     "group_setting": ("group_setting", "1, 'g', 2"),
     "group_throttle": ("group_throttle", "1, 'g', now(), '{}', '{}'"),
     "postponed_job": ("postponed_job", "1, 'g', now(), 1"),
+    "imported_job": ("imported_job", "1, 1, 1, 1"),
 }
 JOB_ROWS = {
     "attempt_start": "1, 1, now(), now()",

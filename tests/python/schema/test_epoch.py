@@ -121,6 +121,7 @@ def test_every_way_to_create_a_job_notices_a_failover(conn, connect):
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.subscribe('t', 'q')")
     conn.execute("select pgq_sql.enqueue('q')")
     lines = [line for (line,) in conn.execute("select * from pgq_sql.export_jobs()")]
+    conn.execute("select pgq_sql.purge_queue('q')")
     calls = (
         "import_jobs(%(lines)s)",
         "enqueue('q', dedup_key => 'a')",

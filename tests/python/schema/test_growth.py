@@ -293,7 +293,11 @@ def build(conn, size, role):
         select create_queue('dropped'), drop_queue('dropped');
         select subscribe('t', 'q'), schedule('s', 'q', every => '1 day')""")
     values = {name: conn.execute(query).fetchone()[0] for name, query in JOBS.items()}
-    values["export"] = scalar(conn, "select quote_literal(array(select export_jobs('{plain}')))")
+    # With other headers, the import does not skip the jobs.
+    edited_export = """select quote_literal(array(
+        select case r ->> 'type' when 'job' then r || '{"headers": {"copy": 1}}' else r end
+        from export_jobs('{plain}') line, cast(line as jsonb) r))"""
+    values["export"] = scalar(conn, edited_export)
     values["outgoing"] = scalar(conn, "select enqueue_outbox('plain', 'q')")
     values["role"] = sql.quote(role)
     for statement in BACKGROUND:

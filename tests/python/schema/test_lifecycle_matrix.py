@@ -36,6 +36,7 @@ QUEUE_TABLES = {
     "group_sweep",
     "throttle",
     "custom_lease",
+    "imported_job",
 }
 PERMANENT_TABLES = {
     "queue",

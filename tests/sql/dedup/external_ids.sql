@@ -54,6 +54,7 @@ select from change_jobs('cancel', '{"external_id": "e"}');
 select is(array(select payload from done_jobs), '{2}', 'a change by external id');
 
 create temp table saved as select array(select export_jobs('{q}')) as lines;
+select purge_queue('q'), pg_temp.put('b');
 select throws_like('select import_jobs(lines) from saved', '%already has the external id', 'an import cannot take an id');
 select drop_queue('q', force => true);
 select from saved, import_jobs(lines);

@@ -34,8 +34,7 @@ select is(pg_temp.states(),
   'done:done dead:dead running:running ends:done starts:running purged:ready',
   'only the purged job comes back');
 select is(pg_temp.put('purged'), pg_temp.id('purged'), 'it has its external id');
-select throws_like('select pg_temp.import()', '%already has the external id',
-  'a second import is rejected');
+select is(pg_temp.import() -> 'existing_job', '6', 'a second import skips every job');
 
 -- The keys and ids of ended jobs have been used again.
 select pg_temp.reset();

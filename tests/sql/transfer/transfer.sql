@@ -91,8 +91,9 @@ select is(job_id, pg_temp.id('keyed'), 'so does the key') from enqueue('copy', d
 select is(pg_temp.take('copy'), 'running', 'the lease is released; the group and link still apply');
 
 -- An existing queue.
-select matches(pg_temp.import(pg_temp.lines('q')), 'JQ004 line .+ job .+ already holds the dedup key',
-  'a key in use is rejected');
+select create_queue('taken'), enqueue('taken', dedup_key => 'k');
+select matches(pg_temp.import(pg_temp.lines('taken')),
+  'JQ004 line .+ job .+ already holds the dedup key', 'a key in use is rejected');
 select create_queue('single', policy => 'singleton');
 select matches(pg_temp.import(pg_temp.lines('single')), 'JQ004 line 2: the queue exists with policy',
   'another policy is rejected');

@@ -53,7 +53,8 @@ select set_config('test.ahead', '25 h', true);
 select is(pg_temp.take('copy'), 'held', 'the pause ends on time');
 
 -- An existing queue.
-select matches(pg_temp.import('copy'), '^JQ004 .*external id', 'an external id in use is rejected');
+select create_queue('taken'), enqueue('taken', options => '{"external_id": "order-1"}');
+select matches(pg_temp.import('taken'), '^JQ004 .*external id', 'an external id in use is rejected');
 select create_queue('old');
 select is(pg_temp.import('old'), 'accepted', 'another queue accepts the export');
 select is_empty($$ select pg_temp.groups('old') $$, 'and keeps the settings of its groups');

@@ -61,7 +61,8 @@ def import_(
 ) -> Result:
     """Import the output of export.
 
-    The import is one transaction. The jobs get new ids, and new schedules are paused.
+    The import is one transaction, and can be repeated. The jobs get new ids, and new schedules are
+    paused.
     """
     client = ctx.client
     with progress("lines read", None, quiet=ctx.as_json) as show:
