@@ -68,6 +68,20 @@ def test_move_with_live_producers_and_a_running_job(cluster, clients):
     assert rows(cluster.shards[1], "table pgq_sql.all_jobs") == []
 
 
+def test_a_repeated_import_after_a_move_restores_only_purged_jobs(cluster, clients):
+    front, old, new = clients
+    front.enqueue_many("q", ["ran", "waits"])
+    lines = list(old.export_jobs(["q"]))
+    old.purge_queue("q")
+    old.import_jobs(lines)
+    old.discard_done(old.pop("q")[0].job_id)
+    router.move(cluster.dsn, ["q"], 2)
+    assert new.import_jobs(lines)["existing_job"] == 2
+    new.purge_queue("q")
+    new.import_jobs(lines)
+    assert [job.payload for job in new.pop("q", n=5)] == ["waits"]
+
+
 def test_max_crashes_applies_after_a_move(cluster, clients):
     front, old, new = clients
     front.alter_queue("q", max_attempts=42, max_crashes=4)
