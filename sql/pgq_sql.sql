@@ -682,7 +682,8 @@ set local pgq_install.added_functions = '{
 "_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
 "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
 "_write_limit_for(integer,bigint)", "_writes_left()", "_writes_until(bigint)",
-"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_written_by_this_xact(xid)", "_yield_slot_to_children(bigint)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
@@ -5546,6 +5547,7 @@ begin
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    '_yield_slot_to_children(bigint)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'wait_advice()']);
@@ -13366,8 +13368,8 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
---         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
---         group locks, and keeps at most 16.
+--         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
+--         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
@@ -13505,6 +13507,8 @@ begin
     continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
+      -- The holder may have gained a child in this group since its wait began.
+      perform _yield_slot_to_children(h) from unnest(holders) h where slots = 1;
       if changing then
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
@@ -13934,6 +13938,64 @@ end
 $$;
 
 comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
+
+-- _yield_slot_to_children: frees the group slot of a job in a wait if its children cannot end
+-- without that slot, and returns whether it did. The job joins its group again when it is due.
+--
+-- Locks:  the job's row (SKIP LOCKED); as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The children need the slot if one of them, or a job that they wait for at any depth, is
+--         in the group. The wait may be for a signal from that job, and would then never end.
+--         A search that reaches its limit also frees the slot.
+create or replace function _yield_slot_to_children(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  max_searched constant integer := 10000;
+  clock constant timestamptz := _now();
+  holder record;
+begin
+  select _queue_of(j.lane_id) as queue_id, j.group_key into holder
+  from job j
+  where j.id = job_id and j.linked and j.lease_until is null
+    -- A CASE keeps the planner from using the indexes of groups and lanes.
+    and case when j.turn = _turn_holds_slot() and j.run_at > clock then _is_in_wait(j.id) end
+  for no key update skip locked;
+  if not found then
+    return false;
+  end if;
+  if not exists (
+    with recursive prerequisites (id, in_group) as (
+      select job_id, false
+      union
+      select x.id, _queue_of(x.lane_id) = holder.queue_id and x.group_key = holder.group_key
+      from prerequisites p
+      cross join lateral (
+        select k.on_id from link k where k.job_id = p.id and k.outcome is null offset 0) l
+      cross join lateral (
+        select j.id, j.lane_id, j.group_key from job j where j.id = l.on_id offset 0) x
+    )
+    select
+    from (select p.in_group, row_number() over () as number from prerequisites p) s
+    where s.in_group or s.number > max_searched)
+  then
+    return false;
+  end if;
+  update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+  perform _unpark_group_jobs(array[_slot_item(holder.queue_id, holder.group_key)]);
+  return true;
+end
+$$;
+
+comment on function _yield_slot_to_children is 'Private: frees the group slot of a job in a wait if its children cannot end without that slot, and returns whether it did. The job joins its group again when it is due.';
 
 -- _groups_below: returns the next n groups with keys below `bound`, in descending order, and
 -- whether each has a free slot and a due job in the lane. It serves the round robin of
@@ -15414,9 +15476,8 @@ comment on function _sweep_run_limits is 'Private: checks up to n rows of run_li
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
 -- Locks:  as _require_live_jobs and _link_dependencies.
--- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
---         if a dependency is a dead letter. A producer gets such an id when it reuses the external
---         id of a job that has died.
+-- Raises: JQ003 if a dependency is not a live job or is a dead letter; JQ004 if a cycle could
+--         arise.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
 returns void
 language plpgsql
@@ -15450,11 +15511,15 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
+  -- A producer gets the id of a dead letter when it reuses the external id of a job that has died.
+  -- The replay ends the dead letter, so its dependents would run before the replayed job.
   select j.id into letter_id
   from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
-    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
-      using errcode = '01JQ1', detail = format('job %s', letter_id);
+    raise exception 'depends_on contains a dead letter'
+      using errcode = 'JQ003',
+        detail = concat_ws(': ', _tree_node(), format('job %s', letter_id)),
+        hint = 'The job has died. Replay it with redrive_queue, and depend on the replayed job.';
   end if;
   perform _link_dependencies(ids, dependencies);
 end
@@ -16137,7 +16202,8 @@ comment on function _link_lock_key is 'Private: returns the key of the advisory 
 -- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
 -- Locks:  as _attach_children and _add_dependencies; the parent of a first declared child.
--- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent.
+-- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent;
+--         JQ003 if the parent is a dead letter that is not running.
 -- Notes:  A replaced job keeps its parent and its dependents. Its own dependencies are replaced.
 create or replace function _link_new_jobs(
   ids bigint[],
@@ -16177,6 +16243,17 @@ begin
     where j.id = any (ids);
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    -- The replayed job would not get these children. A handler of the dead letter may add its own.
+    perform from job j
+    where j.id = _link_new_jobs.parent_id
+      and case when j.lease_until is null and coalesce(_tree_node(), 'tree') = 'tree'
+        then _is_dead_letter(j.payload) end;
+    if found then
+      raise exception 'parent_id is a dead letter'
+        using errcode = 'JQ003',
+          detail = concat_ws(': ', _tree_node(), format('job %s', _link_new_jobs.parent_id)),
+          hint = 'The job has died. Replay it with redrive_queue, and add the children to it then.';
+    end if;
     perform _attach_children(ids, _link_new_jobs.parent_id);
     -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
     update job j
@@ -21479,8 +21556,8 @@ Arguments:
   parent_id: A live job that runs after its children have ended. A running job may add children, and
     then runs again after them. For several rounds of children, it must call `wait_for_children` or
     `rerun_for_children`.
-  depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
+  depends_on: Up to 1000 live jobs that must finish first. Done jobs that history still has are
+    ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
@@ -27195,11 +27272,13 @@ comment on function _insert_step is 'Private: stores a step, wait or signal with
 -- _release_to_wait: releases a job until a deadline. It returns `waiting`, or `lost` if the lease
 -- has just expired.
 --
--- Locks:  as release and _unpark_group_jobs. The caller has locked the job's row.
+-- Locks:  as release, _unpark_group_jobs and _yield_slot_to_children. The caller has locked the
+--         job's row.
 -- Raises: nothing.
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
---         In a group with one slot the job keeps that slot, so that the group stays in order. In
---         other groups it frees its slot, and joins the group again when it is due.
+--         In a group with one slot the job keeps that slot, so that the group stays in order,
+--         unless its children need it. In other groups it frees its slot, and joins the group again
+--         when it is due.
 --         A parent that was woken before its children had ended is evaluated again.
 --         A job with a successor is cancelled. Its handler must stop as for any other wait.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
@@ -27233,6 +27312,8 @@ begin
   if found then
     update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
     perform _unpark_group_jobs(array[item]);
+  else
+    perform _yield_slot_to_children(job_id);
   end if;
   return 'waiting';
 end
@@ -28283,8 +28364,10 @@ After `signalled` or `timed out`, every later call with this name returns the sa
 begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
 `wait_for_any`.
 
-A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
-group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
+A waiting job keeps its group's slot if the group has only one. It frees the slot, and joins the end
+of the group when it is due, if an unfinished descendant or a dependency of one is in that group, or
+if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `restore_job`, it runs
+and waits again.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -37515,9 +37598,7 @@ begin
   -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
-        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
-          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
       ahead[1], null::timestamptz;
   end if;
 end
@@ -45496,58 +45577,6 @@ $$;
 
 comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
 
--- _waiting_parent_findings: returns doctor's findings about parents whose waits keep their own
--- children from a slot of the group.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Reads 1,000 slot holders of each queue, and 100 children of each that is in a wait.
-create or replace function _waiting_parent_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
-    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
-      c.id, c.parent_id),
-    'Give children another group, or use wait_for_children. To let them run now, signal the '
-    'parent, or raise the limit with set_group_limits.'
-  from queue q
-  cross join lateral (
-    select child.id, child.parent_id
-    from (
-      select j.id, j.group_key, j.linked, j.run_at from job j
-      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
-      limit 1000
-    ) p
-    cross join lateral (
-      select l.on_id from link l
-      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
-      limit 100
-    ) l
-    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
-    cross join lateral (select (x.j).*) child
-    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
-      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
-        and e.blocking_job_id = p.id and _is_in_wait(p.id))
-    limit 1
-  ) c
-  where q.current
-  order by q.name;
-end
-$$;
-
-comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
-
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
@@ -45718,7 +45747,6 @@ begin
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
-  return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();
@@ -51128,6 +51156,50 @@ begin
 end
 $$;
 
+create or replace function _waiting_parent_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
+    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
+      c.id, c.parent_id),
+    'Give children another group, or use wait_for_children. To let them run now, signal the '
+    'parent, or raise the limit with set_group_limits.'
+  from queue q
+  cross join lateral (
+    select child.id, child.parent_id
+    from (
+      select j.id, j.group_key, j.linked, j.run_at from job j
+      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
+      limit 1000
+    ) p
+    cross join lateral (
+      select l.on_id from link l
+      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
+      limit 100
+    ) l
+    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
+    cross join lateral (select (x.j).*) child
+    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
+      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
+        and e.blocking_job_id = p.id and _is_in_wait(p.id))
+    limit 1
+  ) c
+  where q.current
+  order by q.name;
+end
+$$;
+
 create or replace function _choose_for_round(
   target queue,
   n integer,
@@ -52003,6 +52075,8 @@ comment on function _scan_in_order is 'Private: scans a queue in claim order unt
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+
+comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
 
 comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
 

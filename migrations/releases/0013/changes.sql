@@ -33,11 +33,15 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
+  -- A producer gets the id of a dead letter when it reuses the external id of a job that has died.
+  -- The replay ends the dead letter, so its dependents would run before the replayed job.
   select j.id into letter_id
   from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
-    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
-      using errcode = '01JQ1', detail = format('job %s', letter_id);
+    raise exception 'depends_on contains a dead letter'
+      using errcode = 'JQ003',
+        detail = concat_ws(': ', _tree_node(), format('job %s', letter_id)),
+        hint = 'The job has died. Replay it with redrive_queue, and depend on the replayed job.';
   end if;
   perform _link_dependencies(ids, dependencies);
 end
@@ -55,6 +59,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A concurrent import of the same jobs must have ended before this one looks for them.
+  perform _lock_queue_table();
   skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
@@ -182,6 +188,11 @@ begin
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
   where q.id = any (existing) and q.current;
+
+  insert into imported_job (queue_id, old_id, digest, job_id)
+  select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
+  -- A job is imported again if its tree is.
+  on conflict do nothing;
 
   delete from import_id where true;
   return query
@@ -2519,6 +2530,8 @@ begin
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
     where x.queue_id = queue_id limit n for update skip locked));
+  delete from imported_job d where d.ctid = any (array(
+    select x.ctid from imported_job x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end
@@ -2856,6 +2869,311 @@ end
 $$;
 
 comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
+language sql
+immutable
+set search_path from current
+as $$
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('discarded_job_pkey', 'discarded_job', 'primary',
+      '(job_id)'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
+      '(id, keep_until)'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until) where isfinite(counted_until)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('imported_job_pkey', 'imported_job', 'primary',
+      '(queue_id, old_id, digest)'),
+    ('imported_job_copy', 'imported_job', 'plain',
+      '(job_id)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
+$$;
+
+create or replace function _explain_group(target queue, subject job, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  limits record;
+  ahead bigint[];
+begin
+  -- 1. Report the reasons that stop the whole group.
+  return query
+  select 'blocked group',
+    format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
+    d.id, null::timestamptz
+  from dead_job d
+  where d.queue_id = target.id and d.group_key = subject.group_key and d.blocks
+  limit 1;
+
+  select * into limits from _group_limits(target, subject.group_key, clock);
+  if limits.paused_until is not null then
+    return query select 'group paused',
+      case limits.paused_until when 'infinity' then 'the group is paused until it is resumed'
+        else 'the group is paused' end,
+      null::bigint, nullif(limits.paused_until, 'infinity');
+  end if;
+  -- held_until is the later of the ends of the pause and of the exhausted rate. The rate is no
+  -- reason if the pause outlasts it.
+  if limits.held_until is distinct from limits.paused_until then
+    return query select 'group rate limit',
+      format('the group has reached its rate limit of %s per %s',
+        limits.rate_limit, limits.rate_interval),
+      null::bigint, limits.held_until;
+  end if;
+  if limits.slots = unlimited() then
+    return;
+  end if;
+
+  -- 2. Find the jobs that have the group's slots or will get them next. Jobs with unmet
+  -- prerequisites do not count, because a claim parks them first.
+  ahead := array(
+    select candidate.id
+    from (
+      -- The slot holders. One that is running or not due counts whatever its prerequisites.
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
+        coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = subject.group_key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until is not null or j.run_at > clock
+          or not _needs_evaluation(j.linked, j.children)
+          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      union all
+      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
+      select first.id, false,
+        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
+      from (
+        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+          (_turn_parked_group(), '-infinity')
+      ) state (turn, since)
+      cross join lateral (
+        select x.id, x.token, x.due
+        from (
+          select j.*, coalesce(j.resume_at, j.run_at) as due
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = subject.group_key
+            and j.turn = state.turn
+            and j.turn <> _turn_holds_slot()
+            and coalesce(j.resume_at, j.run_at) between state.since and clock
+          order by due, j.id
+          -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
+          limit limits.slots + 1000
+        ) x
+        -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
+        -- its death will block the group.
+        where (x.turn <> _turn_queued() or x.run_at <= clock)
+          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
+          and (not _needs_evaluation(x.linked, x.children)
+            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        limit limits.slots
+      ) first
+    ) candidate
+    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
+    limit limits.slots);
+
+  -- 3. The job waits for its group if other jobs take all slots.
+  if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
+    return query select 'group',
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
+      ahead[1], null::timestamptz;
+  end if;
+end
+$$;
 
 create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
@@ -3711,6 +4029,34 @@ begin
 end
 $$;
 
+create or replace function _import_external_ids()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  wanted record;
+  holder bigint;
+begin
+  for wanted in
+    select (_find_queue(l.fields ->> 'queue')).id as queue_id, r.external_id, r.job_id, l.line,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live
+    from import_line l, jsonb_populate_record(null::job_external_id, l.fields) r
+    where l.type = 'external_id'
+    order by 1, 2
+  loop
+    holder := _obtain_external_id(wanted.queue_id, wanted.external_id);
+    continue when holder is not null and not wanted.live;
+    if holder is not null then
+      raise exception 'line %: job % already has the external id', wanted.line, holder
+        using errcode = 'JQ004', hint = 'Delete that job, or edit the external id in the file.';
+    end if;
+    perform _assign_external_id(wanted.queue_id, wanted.external_id, _imported_id(wanted.job_id));
+  end loop;
+end
+$$;
+
 create or replace function _import_keys()
 returns void
 language plpgsql
@@ -3778,7 +4124,6 @@ declare
   existing bigint[] := '{}'::bigint[];
   source record;
 begin
-  perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
       r.current, l.fields -> 'options' as options,
@@ -4347,6 +4692,24 @@ language sql
 immutable
 return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));
 
+create or replace function _jobs_to_import()
+returns table (queue_id bigint, old_id bigint, digest bigint)
+language sql
+stable
+set search_path from current
+as $$
+  select
+    coalesce((select q.id from queue q where q.name = l.fields ->> 'queue' and q.current), 0),
+    l.id,
+    hashtextextended(jsonb_build_array(
+      l.fields -> 'queue', extract(epoch from (l.fields ->> 'enqueued_at')::timestamptz),
+      l.fields -> 'headers', l.fields -> 'payload')::text, 0)
+  from import_line l
+  where l.type in ('job', 'dead_job', 'done_job')
+$$;
+
+comment on function _jobs_to_import is 'Private: returns the key in imported_job of each job of the running import.';
+
 create or replace function _jobs_within_budget(task text, ids bigint[])
 returns bigint[]
 language plpgsql
@@ -4708,6 +5071,17 @@ begin
     where j.id = any (ids);
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    -- The replayed job would not get these children. A handler of the dead letter may add its own.
+    perform from job j
+    where j.id = _link_new_jobs.parent_id
+      and case when j.lease_until is null and coalesce(_tree_node(), 'tree') = 'tree'
+        then _is_dead_letter(j.payload) end;
+    if found then
+      raise exception 'parent_id is a dead letter'
+        using errcode = 'JQ003',
+          detail = concat_ws(': ', _tree_node(), format('job %s', _link_new_jobs.parent_id)),
+          hint = 'The job has died. Replay it with redrive_queue, and add the children to it then.';
+    end if;
     perform _attach_children(ids, _link_new_jobs.parent_id);
     -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
     update job j
@@ -5545,6 +5919,7 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
@@ -5631,11 +6006,13 @@ begin
     '_write_limit_for(integer,bigint)',
     '_writes_left()',
     '_writes_until(bigint)',
+    '_yield_slot_to_children(bigint)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'discarded_job',
+    'imported_job',
     'stopped_attempt']);
 end
 $$;
@@ -5804,6 +6181,8 @@ begin
     continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
+      -- The holder may have gained a child in this group since its wait began.
+      perform _yield_slot_to_children(h) from unnest(holders) h where slots = 1;
       if changing then
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
@@ -6793,6 +7172,8 @@ begin
   if found then
     update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
     perform _unpark_group_jobs(array[item]);
+  else
+    perform _yield_slot_to_children(job_id);
   end if;
   return 'waiting';
 end
@@ -6867,6 +7248,48 @@ begin
     where m.lane_id = any (ids || array(select _recovery_cursor_id(id) from unnest(ids) id))
     for update skip locked));
   return cardinality(ids);
+end
+$$;
+
+create or replace function _remove_jobs(queue_id bigint, running boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  linked bigint[];
+  items loose_end[];
+begin
+  ids := array(
+    select x.id
+    from job x
+    where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
+      and x.lane_id > 0
+      and (running or x.lease_until is null or x.lease_until <= clock)
+    order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
+    for update);
+  perform _notify_running(ids) where running;
+  with removed as (
+    delete from job j
+    where j.id = any (ids)
+    returning j.id, j.linked,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  )
+  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
+    array_agg(r.item) filter (where (r.item).job_id > 0)
+  into ids, linked, items
+  from removed r;
+  perform _clean_up_jobs('cancelled', items, linked, ids);
+  -- An import can now restore these jobs.
+  delete from imported_job i where i.job_id = any (ids);
+  return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
 
@@ -9110,26 +9533,32 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers,
-          j.token > 0 or _is_dead_letter(j.payload)
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, false
         from job j
         where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, false
         from dead_job d
         where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome <> 'acked'
         from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, cancelled)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
         and s.settings = (l.fields ->> 'settings')::bigint
         and s.payload = l.fields -> 'payload'
         and s.headers is not distinct from l.fields -> 'headers'
-        and (s.ran or l.type <> 'job'))
+        and not (s.cancelled and l.type = 'job'))
+    union
+    select k.old_id
+    from _jobs_to_import() k
+    where exists (
+      select from imported_job i
+      where (i.queue_id, i.old_id, i.digest) = (k.queue_id, k.old_id, k.digest)
+      offset 0)
     union
     select r.job_id
     from import_line l
@@ -9168,6 +9597,8 @@ begin
   return cardinality(skipped)::bigint;
 end
 $$;
+
+comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has or that an earlier import has added, and returns their number.';
 
 create or replace function _stall_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -9336,6 +9767,44 @@ end
 $$;
 
 comment on function _starts_with_blocked_groups is 'Private: returns whether a queue has 1,000 due jobs, and most of the first 1,000 belong to groups without a free slot.';
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
 
 create or replace function _supersede(job_id bigint)
 returns boolean
@@ -10188,6 +10657,56 @@ volatile
 return greatest(0, write_limit - _job_writes());
 
 comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
+
+create or replace function _yield_slot_to_children(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  max_searched constant integer := 10000;
+  clock constant timestamptz := _now();
+  holder record;
+begin
+  select _queue_of(j.lane_id) as queue_id, j.group_key into holder
+  from job j
+  where j.id = job_id and j.linked and j.lease_until is null
+    -- A CASE keeps the planner from using the indexes of groups and lanes.
+    and case when j.turn = _turn_holds_slot() and j.run_at > clock then _is_in_wait(j.id) end
+  for no key update skip locked;
+  if not found then
+    return false;
+  end if;
+  if not exists (
+    with recursive prerequisites (id, in_group) as (
+      select job_id, false
+      union
+      select x.id, _queue_of(x.lane_id) = holder.queue_id and x.group_key = holder.group_key
+      from prerequisites p
+      cross join lateral (
+        select k.on_id from link k where k.job_id = p.id and k.outcome is null offset 0) l
+      cross join lateral (
+        select j.id, j.lane_id, j.group_key from job j where j.id = l.on_id offset 0) x
+    )
+    select
+    from (select p.in_group, row_number() over () as number from prerequisites p) s
+    where s.in_group or s.number > max_searched)
+  then
+    return false;
+  end if;
+  update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+  perform _unpark_group_jobs(array[_slot_item(holder.queue_id, holder.group_key)]);
+  return true;
+end
+$$;
+
+comment on function _yield_slot_to_children is 'Private: frees the group slot of a job in a wait if its children cannot end without that slot, and returns whether it did. The job joins its group again when it is due.';
 
 create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
@@ -11464,7 +11983,6 @@ begin
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
-  return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();
@@ -11710,8 +12228,8 @@ Arguments:
   parent_id: A live job that runs after its children have ended. A running job may add children, and
     then runs again after them. For several rounds of children, it must call `wait_for_children` or
     `rerun_for_children`.
-  depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning. Done jobs that history still has are ignored.
+  depends_on: Up to 1000 live jobs that must finish first. Done jobs that history still has are
+    ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
@@ -12582,10 +13100,11 @@ In an existing queue, ready jobs follow the backlog, but groups are ordered by t
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead letter or a dead, done or claimed job is skipped if its queue has one with the same id,
-`enqueued_at`, settings, payload and headers, or if its external id names its dead letter. A live
-job that has been cancelled since the export is not skipped. Nor is a live or dead job whose tree or
-dependencies include an imported job, but its copy has no external id or dedup key.
+A job is identified by its id in the export, `enqueued_at`, payload and headers. It is skipped if an
+earlier import has added it to the queue, unless `purge_queue` has deleted that copy. It is also
+skipped if the queue still has the original, unless that has been cancelled since the export, or if
+its external id names its dead letter. A live or dead job whose tree or dependencies include an
+imported job is never skipped, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
 `released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
@@ -15090,8 +15609,10 @@ After `signalled` or `timed out`, every later call with this name returns the sa
 begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
 `wait_for_any`.
 
-A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
-group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
+A waiting job keeps its group's slot if the group has only one. It frees the slot, and joins the end
+of the group when it is due, if an unfinished descendant or a dependency of one is in that group, or
+if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `restore_job`, it runs
+and waits again.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -15237,6 +15758,8 @@ comment on table given_retry_limit is
 
 comment on table group_throttle is 'Usage of group rates. Written by claims.';
 
+comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
+
 comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
 
 comment on table stopping_lease is 'Leases that announce_stop or report_outage has exempted.';
@@ -15249,6 +15772,14 @@ comment on column crash_count.attempt is 'The attempt that crashed.';
 comment on column crash_count.crashed_at is 'When the crash was recorded.';
 
 comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';
+
+comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
+
+comment on column imported_job.job_id is 'Id of the job here, or 0 if it was gone before a move.';
+
+comment on column imported_job.old_id is 'Id of the job in the export.';
+
+comment on column imported_job.queue_id is 'Id of the queue, or 0 for a job of a dropped queue.';
 
 comment on column jobs.retry_max_delay is
   'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
@@ -15319,6 +15850,8 @@ comment on function _set_write_limit is null;
 
 comment on function _sweep_pause_end is null;
 
+comment on function _waiting_parent_findings is null;
+
 comment on function _warn_of_capped_delay is null;
 
 comment on function _warn_of_months is null;
@@ -15384,6 +15917,8 @@ drop function _scan_round_robin;
 drop function _set_write_limit;
 
 drop function _sweep_pause_end;
+
+drop function _waiting_parent_findings;
 
 drop function _warn_of_capped_delay;
 
