@@ -17,6 +17,8 @@ class TaskRegistry(ABC):
     """The base class of `Tasks`, which callers can accept without importing pydantic."""
 
     _clients: Any
+    _reference = "MODULE:TASKS"
+    """The path of this object on the command line, if `pgq` has imported it."""
 
     @property
     @abstractmethod
@@ -26,6 +28,16 @@ class TaskRegistry(ABC):
     @abstractmethod
     def bind(self, client: Client | AsyncClient) -> AbstractContextManager[None]:
         """Use another client until the block ends."""
+
+    def _discover(self) -> None:
+        """Load the tasks that the import of this object does not register."""
+        from ..worker._internal import set_up_django
+
+        set_up_django()
+
+    @abstractmethod
+    def _creation_order(self) -> dict[str, dict[str, Any]]:
+        """Return the arguments of `create_queue` for each queue that the tasks name."""
 
     @abstractmethod
     def _uses(self, client: Client | AsyncClient) -> bool:
@@ -68,6 +80,23 @@ class EnqueueHook(Protocol):
 
 enqueue_hooks: list[EnqueueHook] = []
 """The last of these applies to all tasks, in every thread."""
+
+
+def declared_queues(tasks: TaskRegistry) -> dict[str, dict[str, Any]]:
+    """Load all tasks, and return the settings of their queues in creation order."""
+    tasks._discover()
+    return tasks._creation_order()
+
+
+def given_client(tasks: TaskRegistry) -> Client | AsyncClient:
+    """Return the client with which the application created the tasks."""
+    client: Client | AsyncClient = tasks._clients._given[0]
+    return client
+
+
+def set_reference(tasks: TaskRegistry, reference: str) -> None:
+    """Record the path from which the tasks were imported, for the commands that messages name."""
+    tasks._reference = reference
 
 
 def default_worker(tasks: TaskRegistry, queues: Iterable[str] | None) -> Worker | AsyncWorker:

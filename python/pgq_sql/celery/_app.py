@@ -16,8 +16,7 @@ from ._definition import checked_base, define, register
 class App:
     """Adds tasks in the style of Celery to a `Tasks` object, whose workers run them.
 
-    `queues` lists the queues that only calls name, so that workers serve them. Like the queues of
-    the tasks, they must be created first, as by `pgq create` or `Tasks.create_queues`.
+    `queues` lists the queues that only calls name, so that workers create and serve them.
     A call warns about any other queue. `task_cls` sets the attribute `Task`.
     """
 

@@ -1,25 +1,29 @@
-"""The order in which declared queues are created, and the errors for queues that are missing."""
+"""Creates and updates declared queues, and words the errors for queues that are missing."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from .._db._caller_transaction import Joinable
 from .._db._statements import text_array
 from .._sql_interface._catalog import CAPABILITIES
 from .._sql_interface._error_fields import SAME_SHARD, violated_constraint
-from ..errors import InvalidArgument, NotAllowed, QueueNotFound
+from ..errors import InvalidArgument, NotAllowed, PgqError, QueueNotFound
 from ._sync.database import Database
+
+if TYPE_CHECKING:
+    from . import Client
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
 """The keyword arguments of `Client.create_queue`, by queue."""
+QueueChanges: TypeAlias = dict[str, Literal["created", "changed"]]
 
 CREATE_HINT = (
-    "Create the queues with Tasks.create_queues() or `pgq create`, or in a migration. Or start the"
-    " worker with --create-queues (create_queues=True in Python)."
+    "Create the queue with `pgq create`, or start the worker with --create-queues"
+    " (create_queues=True in Python)."
 )
 SERVE_HINT = (
     "If no task has the queue as its own, also name it in a worker's --queue, together with that"
@@ -59,6 +63,39 @@ def creation_order(queues: Iterable[str], settings: QueueSettings) -> dict[str, 
     except CycleError as error:
         cycle = ", ".join(error.args[1][1:])
         raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
+
+
+def apply_settings(client: Client, queues: QueueSettings, conn: Joinable | None) -> QueueChanges:
+    """Create the missing queues in this order, and give the others their declared settings."""
+    changes: QueueChanges = {}
+    for name, settings in queues.items():
+        reset = [key for key, value in settings.items() if value is None and key != "options"]
+        with naming_queue(name):
+            if client.create_queue(name, **settings, conn=conn):
+                changes[name] = "created"
+            elif settings and client.alter_queue(name, **settings, reset=reset, conn=conn):
+                changes[name] = "changed"
+    return changes
+
+
+def describe_changes(changes: QueueChanges) -> list[str]:
+    """Return a line of output for each queue."""
+    verbs = {"created": "Created", "changed": "Changed the settings of"}
+    return [f"{verbs[change]} queue {name}" for name, change in changes.items()]
+
+
+@contextmanager
+def naming_queue(name: str) -> Iterator[None]:
+    """Add the queue's name to an error in its declaration."""
+    try:
+        yield
+    except NotAllowed:
+        raise  # the role is at fault, not the declaration
+    except PgqError as error:
+        error.args = (f"queue {name}: {error}",)
+        raise
+    except TypeError as error:
+        raise InvalidArgument(f"queue {name}: {error}") from error
 
 
 def may_not_create(queue: str) -> NotAllowed:

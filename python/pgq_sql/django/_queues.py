@@ -7,9 +7,9 @@ from typing import Any, TextIO
 
 from django.core.management import CommandError
 from django.db import connections, transaction
-from django.db.backends.base.base import BaseDatabaseWrapper
 
 from .._schema import _install
+from ..client._new_queues import apply_settings, describe_changes
 from ..errors import NotAllowed, PgqError
 from . import _migrating, _settings
 from ._connections import client
@@ -58,24 +58,9 @@ def _apply_atomically(using: str) -> list[str] | None:
             # `migrate` may have applied only the migrations of another app, or gone backwards.
             if not _install.has_reached(run, schema, _migrating.NEWEST):
                 return None
-            return _apply(connection)
+            return describe_changes(apply_settings(client, declared(), connection))
     except NotAllowed:
         sys.stderr.write("pgq_sql: no queue was created or changed; the role needs admin.\n")
         return None
-
-
-def _apply(connection: BaseDatabaseWrapper) -> list[str]:
-    changes = []
-    for name, arguments in declared().items():
-        named = tasks._declared_settings().get(name, {})
-        reset = [key for key, value in named.items() if value is None and key != "options"]
-        try:
-            if client.create_queue(name, **arguments, conn=connection):
-                changes.append(f"Created queue {name}")
-            elif named and client.alter_queue(name, **named, reset=reset, conn=connection):
-                changes.append(f"Changed the settings of queue {name}")
-        except NotAllowed:
-            raise
-        except (PgqError, TypeError) as error:
-            raise CommandError(f"queue {name}: {_install.with_hint(error)}") from error
-    return changes
+    except PgqError as error:
+        raise CommandError(_install.with_hint(error)) from error

@@ -53,13 +53,19 @@ class DjangoTasks(Tasks):
         """The queues of the tasks, of their schedules and of the backends in `TASKS`."""
         return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
 
-    def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
-        from ..worker._internal import log, set_up_django
-
-        set_up_django()
+    def _discover(self) -> None:
+        super()._discover()
         if apps.ready:
             discover()
             import_views()
+
+    def _migrate_command(self) -> str:
+        return _hints.migrate_command(_settings.current().database)
+
+    def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        from ..worker._internal import log
+
+        self._discover()
         silenced = skipped and "pgq_sql.W003" in settings.SILENCED_SYSTEM_CHECKS
         for module in () if silenced else sorted(skipped.keys() - self._reported):
             log.warning("%s is ignored, because it cannot be imported: %s", module, skipped[module])

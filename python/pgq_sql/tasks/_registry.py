@@ -20,13 +20,7 @@ from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._text._warnings import warn
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
-from ..client._new_queues import (
-    CREATE_HINT,
-    SERVE_HINT,
-    creation_order,
-    may_not_create,
-    with_create_hint,
-)
+from ..client._new_queues import SERVE_HINT, creation_order, may_not_create, with_create_hint
 from ..errors import InvalidArgument, InvalidState, NotAllowed
 from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
@@ -165,10 +159,11 @@ class Tasks(_Registry[S]):
             raise
 
     def queue(self, name: str, **settings: Any) -> None:
-        """Declare the settings with which `create_queues` creates a queue.
+        """Declare a queue and its settings, which are the keywords of `Client.create_queue`.
 
-        They are the keywords of `Client.create_queue`, and do not change an existing queue. A
-        worker warns at its start if they differ from those of the queue and its role can see that.
+        A worker creates the queue if it is missing. `pgq migrate MODULE:TASKS` also applies the
+        settings to an existing queue: None restores a default, and an omitted setting keeps its
+        value. A worker warns at its start if the settings differ and its role can see that.
         """
         if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")
@@ -351,6 +346,11 @@ class Tasks(_Registry[S]):
         the task that it names, with the task's `timeout` and `dead_letter_on`. The worker logs a
         warning if the consumer sets those, is a `BatchConsumer`, or has a handler that is not one
         of the tasks. Other values are ignored.
+
+        At its start, the worker creates the missing queues that `create_queues` would create, and
+        those of its schedules. If its role lacks `admin`, it logs an error, and takes up each
+        queue and its schedules once the queue exists. On a shard it creates queues only with
+        `find_shard`, and only those that the router places there.
         """
         from ..worker import Worker
 
@@ -401,8 +401,14 @@ class Tasks(_Registry[S]):
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         """Return a context that says how to correct the errors of an enqueue."""
-        declare = "Tasks.queue() declares a queue that only a call names."
-        return with_create_hint(f"{CREATE_HINT} {declare} {SERVE_HINT}")
+        return with_create_hint(
+            f"Name the queue in a task or in Tasks.queue(). Then run `{self._migrate_command()}`,"
+            f" start a worker, or call Tasks.create_queues(). {SERVE_HINT}"
+        )
+
+    def _migrate_command(self) -> str:
+        """Return the command that creates and updates the declared queues."""
+        return f"pgq migrate {self._reference}"
 
     def _argument_hint(self, _value: object, /) -> str | None:
         """Return what to pass instead of a rejected argument, if that is known."""
@@ -439,6 +445,8 @@ class Tasks(_Registry[S]):
             self._declared_settings(),
             {name: failure_options(task._defaults) for name, task in self._tasks.items()},
             has_chosen_queues=queues is not None,
+            named_queues=self.queues,
+            migrate_command=self._migrate_command(),
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

@@ -21,7 +21,7 @@ from pgq_sql.celery import App, AsyncResult, shared_task
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain, eager
 from support.celery import scenarios
-from support.pages import code, create_queues
+from support.pages import code
 
 FOLDER = Path(scenarios.__file__).parent
 EXPECTED = json.loads((FOLDER / "expected.json").read_text())
@@ -336,7 +336,7 @@ def test_guide_with_child_processes(database, tmp_path, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     mail = importlib.import_module("mail")
     with mail.tasks.get_client() as client, ThreadPoolExecutor() as pool:
-        create_queues(page + "Change the imports", database)
+        mail.tasks.create_queues()
         exec(code(page + "Test", "python"), {})
         worker = mail.tasks.worker(processes=1)
         running = pool.submit(worker.run)

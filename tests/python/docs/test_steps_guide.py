@@ -9,7 +9,7 @@ import pytest
 
 from pgq_sql.testing import drain
 from support.install.releases import tree, versions
-from support.pages import code, create_queues
+from support.pages import code
 from support.worker.workers import PROGRAM_TIMEOUT
 
 
@@ -25,7 +25,7 @@ def app(database, monkeypatch):
     for page in ("steps", "signals"):
         exec(code(f"docs/howto/{page}.md", "python"), names)
     with names["client"]:
-        create_queues("docs/howto/steps.md", database)
+        names["tasks"].create_queues()
         yield SimpleNamespace(services=services, **names)
 
 

@@ -17,7 +17,7 @@ from structlog.contextvars import get_contextvars
 from pgq_sql import AsyncClient
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import assert_enqueued, async_drain, drain
-from support.pages import create_queues, text_of
+from support.pages import text_of
 
 BLOCK = re.compile(r"^```(\w+)\n(?:# (\S+\.py)\n)?(.*?)^```", re.MULTILINE | re.DOTALL)
 
@@ -36,7 +36,7 @@ def app(database, tmp_path, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     module = importlib.import_module("app")
     with module.client:
-        create_queues("docs/howto/tasks.md", database)
+        module.tasks.create_queues()
         yield module
     del sys.modules["app"]
 

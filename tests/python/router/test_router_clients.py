@@ -222,6 +222,26 @@ def test_worker_creates_queues_through_the_router(client):
         client.drop_queue(name)
 
 
+def test_worker_of_tasks_creates_only_the_queues_of_its_shard(cluster, client, tmp_path):
+    (tmp_path / "app.py").write_text(
+        "from pgq_sql import Client\nfrom pgq_sql.tasks import Tasks\ntasks = Tasks(Client())\n"
+        "for name in ('here', 'there'): tasks.task(name, queue=name)(lambda: None)"
+    )
+
+    def run(command):
+        arguments = f"-m pgq_sql {command}".split()
+        install_methods.run(sys.executable, *arguments, dsn=cluster.dsn, cwd=tmp_path)
+        return {one["queue"] for one in pgq_json(cluster.dsn, "queues")} - set(QUEUES)
+
+    for shard, queue in enumerate(("here", "there")):
+        pgq(cluster.dsn, "router", "place", queue, str(shard))
+    assert run("worker app:tasks --queue here --find-shard --until-idle") == {"here"}
+    assert "misplaced queue" not in {one.finding for one in client.doctor()}
+    assert run("migrate app:tasks") == {"here", "there"}
+    for queue in ("here", "there"):
+        client.drop_queue(queue)
+
+
 def test_child_processes_use_the_shard(cluster, client, tmp_path):
     (tmp_path / "app.py").write_text(
         "def run(job):\n    with job.transaction(): pass\nhandlers = {'q2': run}"

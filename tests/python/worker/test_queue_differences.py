@@ -1,17 +1,13 @@
 """A worker warns at start of declared settings that an existing queue lacks."""
 
 import asyncio
-import os
-import subprocess
-import sys
 from datetime import timedelta
-from pathlib import Path
 
 import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import UNLIMITED, AsyncClient, Client, InvalidArgument
-from pgq_sql._schema._install import migrate
+from pgq_sql.client._new_queues import apply_settings
 from pgq_sql.tasks import Tasks
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
@@ -62,32 +58,29 @@ def start(client, caplog):
     return run
 
 
-def paste(warning, dsn):
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    env = {**os.environ, "PGQ_DSN": dsn, "PATH": path}
-    subprocess.run(["/bin/sh", "-c", warning.partition("run: ")[2]], env=env, check=True)
+def apply(client, **settings):
+    """Do what `pgq migrate` does with this declaration."""
+    apply_settings(client, declaring(client, **settings)._creation_order(), None)
 
 
 def differing(warning):
     return set(warning.partition("declaration in ")[2].partition(".")[0].split(", "))
 
 
-def test_the_command_applies_every_setting(start, database):
+def test_the_command_applies_every_setting(start, client):
     (warning,) = start(**MANY, options=OPTIONS)
     assert differing(warning) == {*MANY, *OPTIONS}
-    paste(warning, database)
+    apply(client, **MANY, options=OPTIONS)
     assert start(**MANY, options=OPTIONS) == []
 
 
-def test_the_command_names_the_schema_and_keeps_settings_beside_retry_for(start, database):
-    schema, settings = "it's $mine", {"retry_for": DAY, "max_attempts": 5}
-    migrate(database, schema=schema)
-    with Client(database, schema=schema) as client:
-        client.create_queue("q", max_attempts=5)
-        (warning,) = start(client, **settings)
-        assert differing(warning) == {"retry_for"}
-        paste(warning, database)
-        assert start(client, **settings) == []
+def test_the_command_keeps_settings_beside_retry_for(start, client):
+    settings = {"retry_for": DAY, "max_attempts": 5}
+    client.alter_queue("q", max_attempts=5)
+    (warning,) = start(**settings)
+    assert differing(warning) == {"retry_for"}
+    apply(client, **settings)
+    assert start(**settings) == []
 
 
 @pytest.mark.parametrize(
@@ -121,20 +114,18 @@ def test_another_retry_for_differs(start, client, retry_for):
 
 
 def test_invalid_declarations_do_not_stop_the_worker(start):
-    assert start(options={"color": 1}) == [
-        "queue q: pgq alter cannot set the unknown options color"
-    ]
+    assert start(options={"color": 1}) == ["queue q: its declaration has the unknown options color"]
     (warning,) = start(options={"max_run_time": "soon"})
     assert warning.startswith("queue q: could not compare the declared settings")
 
 
-def test_create_queues_rejects_an_invalid_declaration_only_for_a_missing_queue(client, caplog):
+def test_an_invalid_declaration_is_rejected_only_for_a_missing_queue(client, caplog):
     tasks = declaring(client, max_attempts=0)
-    tasks.worker(create_queues=True).run(until_idle=True)
+    tasks.worker().run(until_idle=True)
     assert [differing(one) for one in caplog.messages] == [{"max_attempts"}]
     client.drop_queue("q")
     with pytest.raises(InvalidArgument, match="max_attempts"):
-        tasks.worker(create_queues=True).run(until_idle=True)
+        tasks.worker().run(until_idle=True)
 
 
 @pytest.mark.parametrize(("more", "warnings"), [((), 0), (("observer",), 1)])
@@ -152,7 +143,7 @@ def test_an_async_worker_warns(client, database, caplog):
     asyncio.run(run())
     assert caplog.messages == [
         "queue q: differs from its declaration in max_attempts. To apply the declaration, run:"
-        " pgq alter q --max-attempts=9"
+        " pgq migrate MODULE:TASKS"
     ]
 
 
@@ -171,8 +162,7 @@ def test_each_queue_is_compared_with_its_own_declaration(client, caplog, second)
     for queue, limit in {"a": "1 hour", "b": second, "c": "3 hours"}.items():
         client.create_queue(queue, max_run_time=HOUR)
         tasks.queue(queue, options={"max_run_time": limit})
-    tasks.queue("missing", retry_for=DAY, options={"max_run_time": "never"})
     tasks.worker(queues=["q"]).run(until_idle=True)
     of_b, of_c = caplog.messages
     assert of_b.startswith("queue b: could not" if second == "soon" else "queue b: differs")
-    assert of_c.endswith("pgq alter c --max-run-time=3h")
+    assert of_c.startswith("queue c: differs from its declaration in max_run_time.")

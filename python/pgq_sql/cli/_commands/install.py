@@ -1,6 +1,8 @@
 """Commands that install the schema, report versions, and grant and revoke capabilities."""
 
 import shlex
+from collections.abc import Callable
+from functools import partial
 from typing import Annotated
 
 import psycopg
@@ -12,6 +14,7 @@ from ..._schema._storage import Storage
 from ..._schema._versions import PACKAGE
 from ...client import Client
 from ...client._internal import database_of
+from ...client._new_queues import describe_changes
 from ...errors import VersionMismatch
 from .._command import Invocation, Result, command
 from .._connection import OWNER, connection_hint
@@ -21,6 +24,10 @@ from .._operations.changes import capabilities_changed
 from .._output.messages import FAILED, USAGE, fail, warn
 from .._output.values import escape, use_utf8
 
+TasksPath = Annotated[
+    str | None,
+    typer.Argument(metavar="[MODULE:TASKS]", help="Also create and update these tasks' queues."),
+]
 Start = Annotated[str, typer.Option("--from", help="The installed release.")]
 End = Annotated[
     str, typer.Option("--to", help="Target: a release such as 0001, head (latest) or base (none).")
@@ -56,6 +63,7 @@ NoTransaction = Annotated[
 @command()
 def migrate(
     ctx: Invocation,
+    tasks: TasksPath = None,
     to: End = _install.HEAD,
     check: Check = False,
     downgrade: Downgrade = False,
@@ -65,14 +73,55 @@ def migrate(
     """Install, upgrade or repair the schema.
 
     The change is one transaction, after which the command repairs the indexes.
+
+    With MODULE:TASKS, a second transaction creates the tasks' missing queues and applies their
+    declared settings. The database and the schema default to those of the tasks' client, or to
+    PGQ_DSN if that client uses a pool. On a router, only the queues change, one at a time.
     """
     _validate_target(to, check=check, downgrade=downgrade)
-    storage = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
+    if check and (shard is not None or unlogged):
+        raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
+    migrate_schema = partial(_migrate_schema, ctx, to, downgrade, shard, unlogged)
+    if tasks is not None:
+        ctx.reject("with MODULE:TASKS", "to", "downgrade")
+        return _migrate_tasks(ctx, tasks, None if check else migrate_schema)
     if check:
-        if storage:
-            raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
         _check(ctx, _install.resolve(to))
         return None
+    return migrate_schema()
+
+
+def _migrate_tasks(
+    ctx: Invocation, reference: str, migrate_schema: Callable[[], Result] | None
+) -> Result | None:
+    """Migrate the schema and then the queues, or without `migrate_schema` only check both."""
+    from .._operations import declared_queues  # it imports the worker, which is slow
+
+    if host := current_host.get():
+        fail(f"{host.name} migrate takes no argument. It applies the project's queues.", USAGE)
+    queues = declared_queues.load_declarations(ctx, reference)
+    if declared_queues.is_router(ctx, reference):
+        ctx.reject("on a router", "check", "shard", "unlogged")
+        schema = Result({"schema": ctx.schema}, f'schema "{escape(ctx.schema)}" is a router')
+    elif migrate_schema:
+        schema = migrate_schema()
+    else:
+        _check(ctx, _install.resolve(_install.HEAD))
+        if pending := ", ".join(declared_queues.apply(ctx, queues, keep=False)):
+            fail(
+                f"these queues are not as declared: {pending}. Run: pgq migrate {reference}", FAILED
+            )
+        return None
+    changes = declared_queues.apply(ctx, queues, keep=True)
+    assert isinstance(schema.value, dict) and isinstance(schema.text, str)
+    lines = describe_changes(changes) or ["The queues are as declared"]
+    return Result({**schema.value, "queues": changes}, [schema.text, *lines])
+
+
+def _migrate_schema(
+    ctx: Invocation, to: str, downgrade: bool, shard: int | None, unlogged: bool
+) -> Result:
+    storage = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
     with connection_hint(ctx.dsn):
         change = _install.migrate(
             ctx.dsn, to=to, schema=ctx.schema, downgrade=downgrade, shard=shard, unlogged=unlogged

@@ -136,7 +136,7 @@ def worker(
     ] = False,
     create_queues: Annotated[
         bool,
-        typer.Option("--create-queues", help="Create the worker's queues if they are missing."),
+        typer.Option("--create-queues", help="Also create missing queues that no task names."),
     ] = False,
     find_shard: Annotated[
         bool, typer.Option("--find-shard", help="On a router, connect to the queues' shard.")

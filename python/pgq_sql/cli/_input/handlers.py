@@ -1,4 +1,4 @@
-"""Imports the application's objects that `pgq worker` is given."""
+"""Imports the application's objects that `pgq worker` and `pgq migrate` are given."""
 
 import os
 import sys
@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 
 import typer
 
-from ..._addon_support._task_registry import TaskRegistry
+from ..._addon_support._task_registry import TaskRegistry, set_reference
 from ..._db._dsn_errors import has_password
 from ...client import AsyncClient, Client
 from ...worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
@@ -19,6 +19,7 @@ from .._output.messages import FAILED, STRAY_DSN, fail
 from .._output.values import single_line
 
 HANDLERS, SCHEDULES, CLIENT = "MODULE:HANDLERS", "MODULE:SCHEDULES", "MODULE:CLIENT"
+TASKS = "MODULE:TASKS"
 
 
 def load_handlers(reference: str) -> Mapping[str, Any] | Worker | AsyncWorker | TaskRegistry:
@@ -37,6 +38,14 @@ def load_handlers(reference: str) -> Mapping[str, Any] | Worker | AsyncWorker | 
             raise _usage_error(reference, f"entry {queue!r} must map a queue name to a callable")
     if len(set(map(is_async, loaded.values()))) > 1:
         raise _usage_error(reference, "mixes sync and async handlers; run a worker for each kind")
+    return loaded
+
+
+def load_tasks(reference: str) -> TaskRegistry:
+    """Import the tasks that `module:name` refers to."""
+    loaded = _import_object(reference, TASKS)
+    if not isinstance(loaded, TaskRegistry):
+        raise _usage_error(reference, f"must be Tasks, not {type(loaded).__name__}", TASKS)
     return loaded
 
 
@@ -87,6 +96,8 @@ def _import_object(reference: str, metavar: str) -> Any:
             ) from error
         except BaseException as error:
             _report(failed, error)
+    if isinstance(loaded, TaskRegistry):
+        set_reference(loaded, reference)
     return loaded
 
 

@@ -44,6 +44,8 @@ class Services(NamedTuple):
     declare: Callable[[Collection[str], bool], set[str]]
     """Runs before the first claim. It receives the queues, and whether they must exist. It
     returns the names of the refused schedules."""
+    stop_declaring: Callable[[], None]
+    """Ends the wait of the schedules whose queues were missing."""
     refusals: Refusals
     reports: Reports
     sweeps: Sweeps

@@ -15,11 +15,11 @@ from .._job._consumers import is_pattern
 from .._options import Options, Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage, needs_migration
-from ._new_queues import create_queues, needed_queues
+from ._new_queues import create_queues, needed_queues, queues_of_tasks
 
 STOP_CHECK_INTERVAL = 0.05
-Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
-"""A worker's shard, and those of its schedules whose queues are on that shard."""
+Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...], frozenset[str]]
+"""A worker's shard, and those of its schedules and of its tasks' queues that are on that shard."""
 
 _SHARDS = """\
 select queue, s.shard, s.conninfo, s.schema
@@ -82,7 +82,8 @@ def _look_up(router: Client, queues: Collection[str], options: Options) -> Place
             local.append(schedule)
         else:
             log.info("schedule %s: skipped, because its queue is on another shard", schedule.name)
-    return shard, tuple(local)
+    of_tasks = _shards(router, queues_of_tasks(options))
+    return shard, tuple(local), frozenset(name for name in of_tasks if of_tasks[name] == shard)
 
 
 def _shards(router: Client, queues: Collection[str]) -> dict[str, ShardAddress]:

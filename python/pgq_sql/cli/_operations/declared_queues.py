@@ -1,0 +1,51 @@
+"""The steps of `pgq migrate` that concern the queues of an application's tasks."""
+
+import os
+
+import typer
+
+from ..._addon_support._task_registry import declared_queues, given_client
+from ..._db._router_guard import IS_ROUTER, marker
+from ..._schema import _install
+from ...client._internal import database_of
+from ...client._new_queues import QueueChanges, QueueSettings, apply_settings
+from .._command import Invocation
+from .._connection import connection_hint, open_client
+from .._input.handlers import load_tasks, reporting_exits
+
+
+def load_declarations(ctx: Invocation, reference: str) -> QueueSettings:
+    """Return the queues of the tasks, and point the command at the database of their client."""
+    tasks = load_tasks(reference)
+    with reporting_exits(f"loading the tasks of {reference} failed"):
+        queues = declared_queues(tasks)
+    client = given_client(tasks)
+    if not ctx.is_given("schema"):
+        ctx.schema = client.schema
+    # The option takes precedence, because the application's role is often not the owner.
+    if not ctx.is_given("dsn"):
+        if isinstance(conninfo := database_of(client).conninfo, str):
+            ctx.dsn = conninfo
+        elif dsn := os.environ.get("PGQ_DSN"):
+            ctx.dsn = dsn
+        else:
+            raise typer.BadParameter(f"the client of {reference} uses a pool, so pass --dsn")
+    return queues
+
+
+def is_router(ctx: Invocation, reference: str) -> bool:
+    """Return whether the schema is a router. It need not be installed."""
+    is_clients = not ctx.is_given("dsn") and ctx.dsn != os.environ.get("PGQ_DSN", "")
+    hint = f"Check the client of {reference}, or pass --dsn." if is_clients else ""
+    with connection_hint(ctx.dsn, hint), _install.connect(ctx.dsn) as conn:
+        ((found,),) = conn.execute(IS_ROUTER, {"marker": marker(ctx.schema)}).fetchall()
+    return bool(found)
+
+
+def apply(ctx: Invocation, queues: QueueSettings, *, keep: bool) -> QueueChanges:
+    """Create and update the queues in one transaction, which commits only with `keep`."""
+    with open_client(ctx.dsn, ctx.login, ctx.schema, "admin") as client:
+        if client.is_router():  # each of its calls commits by itself
+            return apply_settings(client, queues, None)
+        with database_of(client).transaction() as conn, conn.transaction(force_rollback=not keep):
+            return apply_settings(client, queues, conn)
