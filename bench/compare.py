@@ -31,7 +31,7 @@ TASK_OPTIONS = (
     """headers => '{"task": "send"}', options => '{"retry_for": "1 day", "keep_done": "1 day","""
     """ "on_failure": {"queue": "plain", "headers": {"task": "give_up"}}}'"""
 )
-"""The arguments of a task with the options that the guides recommend."""
+"""The arguments of a task with its own retries, history and follow-up."""
 
 # Name: arguments of create_queue, the call that enqueues, and the number of jobs per call.
 WORKLOADS = {

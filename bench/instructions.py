@@ -61,7 +61,7 @@ def batch(phase: int) -> str:
 # Each call gets its number as $1. The calls of one mapping take turns. Those with an empty name are
 # not counted.
 PHASES = (
-    # The calls for one job of a worker without a backlog, in a queue with the recommended settings.
+    # The calls for one job of a worker without a backlog, in a queue with history.
     {
         "worker: enqueue": TASK,
         "worker: claim": WITH_NEXT_CLAIM,

@@ -55,7 +55,7 @@ TABLES = {
     "commands": [Line(figure, "commands", figure) for figure in commands.UNITS],
     "distance": [Line(case.label, case.name, case.label) for case in distance.CASES],
     "remote_settings": [
-        Line(f"Backlog with {name}", distance.BACKLOG.name, name, "the recommended worker")
+        Line(f"Backlog with {name}", distance.BACKLOG.name, name, "four child processes")
         for name in (variant.library.name for variant in distance.BACKLOG.variants)
     ],
     "tasks": [

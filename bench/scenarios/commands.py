@@ -1,4 +1,4 @@
-"""Compares the recommended worker command with threads, Celery, Dramatiq and procrastinate.
+"""Compares `pgq worker`, in child processes and in threads, with Celery, Dramatiq and procrastinate.
 
 Each library's own command runs the same blocking task, which logs five lines and writes a row. The
 workers run one after another. After a warm-up, each gets 10 jobs/s and then a backlog. A second
@@ -25,19 +25,19 @@ from bench.harness.task_queues import (
     CELERY,
     DRAMATIQ,
     PROCRASTINATE,
-    RECOMMENDED,
+    CONFIGURED,
     TaskLibrary,
     TaskQueue,
     available,
 )
 
-FLAGS = "--processes 4 --announce-stop"
-THREADS = replace(RECOMMENDED, name="pgq_sql in threads")
+FLAGS = "--processes 4"
+THREADS = replace(CONFIGURED, name="pgq_sql in threads")
 PEERS = [CELERY, DRAMATIQ, PROCRASTINATE]
 # At the level INFO, Celery and procrastinate would add their own lines to each job.
 COMMANDS = {
-    RECOMMENDED: "pgq_sql worker {app}:tasks " + FLAGS,
-    THREADS: "pgq_sql worker {app}:tasks --announce-stop",
+    CONFIGURED: "pgq_sql worker {app}:tasks " + FLAGS,
+    THREADS: "pgq_sql worker {app}:tasks",
     CELERY: "celery --app {app} worker --pool prefork --concurrency 4 --loglevel warning"
     " --without-gossip --without-mingle --without-heartbeat",
     DRAMATIQ: "dramatiq {app} --processes 4",
@@ -147,7 +147,7 @@ def measure(server: Server, scale: float) -> Round:
     offsets = steady_load.random_times(round(LOW_RATE * SECONDS * scale), SECONDS * scale)
     backlog = round(BACKLOG * scale)
     found: Round = {}
-    for library in shuffled([RECOMMENDED, THREADS, *(p for p in PEERS if p in available())]):
+    for library in shuffled([CONFIGURED, THREADS, *(p for p in PEERS if p in available())]):
         with ExitStack() as stack:
             contender = Contender(stack, server, library)
             contender.warm_up(scale)
@@ -166,7 +166,7 @@ def measure(server: Server, scale: float) -> Round:
 ROWS = [
     Row(
         figure,
-        f"{RECOMMENDED.name}, {figure}",
+        f"{CONFIGURED.name}, {figure}",
         f"{other.name}, {figure}",
         target=1.0 if (figure, other) == (RATE, CELERY) else None,
         unit=unit,

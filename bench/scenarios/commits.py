@@ -23,7 +23,7 @@ from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import ROOT, TIMEOUT, Server, temporary_cluster, wait_until
 from bench.harness.standby import synchronous_standby
-from bench.harness.task_queues import OURS, OVERRIDES, PROCRASTINATE, RECOMMENDED, available
+from bench.harness.task_queues import OURS, OVERRIDES, PROCRASTINATE, CONFIGURED, available
 from bench.harness.worker_command import WorkerCommand
 from bench.scenarios.commands import FLAGS
 
@@ -86,9 +86,9 @@ FOUR_WORKERS = ("q1",) * 4
 STANDBY = Setup("standby", "4 workers, standby", FOUR_WORKERS)
 README = Setup(
     "readme",
-    "4 recommended workers, paused and resumed",
+    "4 workers with child processes, paused and resumed",
     FOUR_WORKERS,
-    queue_options=RECOMMENDED.queue_settings,
+    queue_options=CONFIGURED.queue_settings,
     job_options=", headers => jsonb_build_object('task', 'send_receipt')",
 )
 PEER = Setup(PROCRASTINATE.name, PROCRASTINATE.name, workers=(), drains=False, commit_ms=COMMIT_MS)

@@ -24,7 +24,7 @@ from bench.harness.task_queues import (
     CELERY,
     DRAMATIQ,
     PROCRASTINATE,
-    RECOMMENDED,
+    CONFIGURED,
     peer_versions,
 )
 from bench.scenarios.commands import COMMANDS, PEERS, THREADS
@@ -88,11 +88,11 @@ def _dramatiq(prefetch: int) -> Contender:
     return Contender(DRAMATIQ, f"dramatiq {{app}} --processes 1 --threads {SLOTS}", variables)
 
 
-OURS = Contender(RECOMMENDED, COMMANDS[RECOMMENDED])
+OURS = Contender(CONFIGURED, COMMANDS[CONFIGURED])
 IN_THREADS = Contender(THREADS, f"{COMMANDS[THREADS]} --concurrency {SLOTS}")
-NO_PREFETCH = Contender(replace(RECOMMENDED, name="`--prefetch 0`"), f"{OURS.command} --prefetch 0")
+NO_PREFETCH = Contender(replace(CONFIGURED, name="`--prefetch 0`"), f"{OURS.command} --prefetch 0")
 TRANSACTION = Contender(
-    replace(RECOMMENDED, name="`job.transaction()`"), OURS.command, {"BENCH_TRANSACTION": "1"}
+    replace(CONFIGURED, name="`job.transaction()`"), OURS.command, {"BENCH_TRANSACTION": "1"}
 )
 AUTOCOMMIT_PROCRASTINATE = Contender(
     PROCRASTINATE,
@@ -119,7 +119,7 @@ class Case:
     delays: Delays
     seconds: float
     variants: tuple[Contender, ...] = ()
-    """Other settings of pgq_sql, which are compared with the recommended ones."""
+    """Other settings of pgq_sql, which are compared with `OURS`."""
 
     @property
     def is_wait(self) -> bool:
@@ -131,8 +131,8 @@ class Case:
         """The comparisons with our threads, each other library and each variant."""
         names = [variant.library.name for variant in self.variants]
         return [
-            *(Row(self.label, RECOMMENDED.name, other.name) for other in (THREADS, *PEERS)),
-            *(Row(name, name, RECOMMENDED.name) for name in names),
+            *(Row(self.label, CONFIGURED.name, other.name) for other in (THREADS, *PEERS)),
+            *(Row(name, name, CONFIGURED.name) for name in names),
         ]
 
 

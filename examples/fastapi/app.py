@@ -4,7 +4,6 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from datetime import timedelta
 from typing import Annotated
 
 import psycopg
@@ -19,12 +18,7 @@ from pgq_sql import PgqError
 async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
     """Run a worker until the server stops."""
     logging.basicConfig(level=logging.INFO)  # uvicorn configures only its own loggers
-    worker = tasks.async_worker(
-        concurrency=CONCURRENCY,
-        drain_timeout=timedelta(seconds=10),
-        announce_stop=True,
-        prune_schedules=True,
-    )
+    worker = tasks.async_worker(concurrency=CONCURRENCY)
     running = asyncio.create_task(worker.run())
     try:
         yield {"worker": worker}

@@ -9,7 +9,7 @@ from pgq_sql import AsyncClient
 from pgq_sql.tasks import Failure, Tasks, async_current_job
 
 client = AsyncClient()  # connects to PGQ_DSN
-tasks = Tasks(client, application="shop")
+tasks = Tasks(client)
 
 
 async def send_mail(to: str, text: str) -> None:

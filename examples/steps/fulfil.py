@@ -41,7 +41,7 @@ if __name__ == "__main__":
     with client:
         tasks.create_queues()
         job_id = fulfil.enqueue(7).job_id
-        tasks.worker(announce_stop=True).run(until_idle=True)
+        tasks.worker().run(until_idle=True)
         print("the worker has exited, and the job waits")
         print("signal:", client.signal(job_id, "approved", {"by": "ada"}))
-        tasks.worker(announce_stop=True).run(until_idle=True)
+        tasks.worker().run(until_idle=True)

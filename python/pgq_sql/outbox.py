@@ -9,7 +9,6 @@ from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from dataclasses import replace
 from datetime import timedelta
 
 from ._db._conninfo import AnyConnection
@@ -74,8 +73,6 @@ class Forwarder(Worker):
             listen=listen,
             sweep_interval=sweep_interval,
         )
-        # The jobs of an outbox are retried without limit, whatever the queue's settings are.
-        self._options = replace(self._options, recommends_settings=False)
         self._target = passing_json_through(target)
         self._dedup_for, self._timeout = dedup_for, timeout
         # One deadline for all: a shard with many queues would otherwise always have one due.

@@ -15,7 +15,6 @@ from support.pages import code, files_of, write_files
 FLASK_GUIDE, DJANGO_GUIDE = "docs/howto/flask.md", "docs/howto/django.md#Start"
 VARIANTS = CALL_ON_IMPORT, OPEN_POOL = "call on import", "open pool"
 DJANGO_POOL = "Django's pool"
-WORKER_OPTIONS = ("--processes", "4", "--announce-stop")
 
 ECHO = """
 @tasks.task(queue={queue!r})
@@ -141,7 +140,7 @@ def flask(folder, dsn):
     (folder / "wsgi.py").write_text(FLASK_IMPORTS + OWN_CLIENT + echo + FLASK_VIEWS)
     with psycopg.connect(dsn) as conn:
         conn.execute(code(FLASK_GUIDE, "sql"))
-    worker = [sys.executable, "-m", "pgq_sql", "worker", "shop:tasks", *WORKER_OPTIONS]
+    worker = [sys.executable, "-m", "pgq_sql", "worker", "shop:tasks"]
     return Application("Flask", VARIANTS, worker)
 
 
@@ -157,5 +156,5 @@ def django(folder, dsn):
     project.write("urls.py", DJANGO_IMPORTS + OWN_CLIENT + echo + DJANGO_VIEWS)
     project.write("wsgi.py", DJANGO_WSGI)
     project.python("manage.py", "migrate")
-    worker = [sys.executable, "manage.py", "pgq", "worker", *WORKER_OPTIONS]
+    worker = [sys.executable, "manage.py", "pgq", "worker"]
     return Application("Django", (*VARIANTS, DJANGO_POOL), worker, dashboard="/jobs/")
