@@ -1,4 +1,4 @@
-"""Compares `pgq worker`, in child processes and in threads, with Celery, Dramatiq and procrastinate.
+"""Compares `pgq worker`, in processes and in threads, with Celery, Dramatiq and procrastinate.
 
 Each library's own command runs the same blocking task, which logs five lines and writes a row. The
 workers run one after another. After a warm-up, each gets 10 jobs/s and then a backlog. A second
@@ -23,9 +23,9 @@ from bench.harness.server import TIMEOUT, Server
 from bench.harness.task_apps import json_logs, orders
 from bench.harness.task_queues import (
     CELERY,
+    CONFIGURED,
     DRAMATIQ,
     PROCRASTINATE,
-    CONFIGURED,
     TaskLibrary,
     TaskQueue,
     available,

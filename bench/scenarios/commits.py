@@ -23,7 +23,7 @@ from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import ROOT, TIMEOUT, Server, temporary_cluster, wait_until
 from bench.harness.standby import synchronous_standby
-from bench.harness.task_queues import OURS, OVERRIDES, PROCRASTINATE, CONFIGURED, available
+from bench.harness.task_queues import CONFIGURED, OURS, OVERRIDES, PROCRASTINATE, available
 from bench.harness.worker_command import WorkerCommand
 from bench.scenarios.commands import FLAGS
 

@@ -22,9 +22,9 @@ from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 from bench.harness.task_queues import (
     CELERY,
+    CONFIGURED,
     DRAMATIQ,
     PROCRASTINATE,
-    CONFIGURED,
     peer_versions,
 )
 from bench.scenarios.commands import COMMANDS, PEERS, THREADS

@@ -1,8 +1,8 @@
 """Adds the production guide's workers, from harness/load/production.py, to an experiment.
 
-The three *production workers* have their own database on the experiment's server. One runs the
-guide's command, with four child processes. The others omit `--processes`, and use threads and
-coroutines. Their jobs have 2-second leases and quick retries, and 2% exceed their timeout once.
+The three *production workers* have their own database on the experiment's server. Two run the
+guide's command, with threads and with coroutines, and the third adds four child processes. Their
+jobs have 2-second leases and quick retries, and 2% exceed their timeout once.
 
 In a *long outage*, each worker holds two more jobs. The lease of one expires, which must stop a
 child and a coroutine. The other has a 60-second lease, and must run only once if the outage ends

@@ -8,7 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 
 import psycopg
-from psycopg import sql
 from psycopg.types.json import Jsonb
 
 from bench.scenarios.payloads import document
@@ -69,12 +68,6 @@ class Stage:
         for queue in (AFFECTED, HEALTHY, FOLLOW_UPS):
             conn.execute(CREATE_QUEUE, [queue])
         with psycopg.connect(worker_dsn, autocommit=True) as owner:
-            owner.execute(
-                sql.SQL(
-                    "alter role current_user in database {} "
-                    "set client_connection_check_interval = '1s'"
-                ).format(sql.Identifier(owner.info.dbname))
-            )
             rewrites.install(conn, owner.info.user)
 
     def value(self, query, *values):

@@ -53,7 +53,7 @@ class ChaosWorker(WorkerProcess):
         if kind == "minimal":
             command = [handlers]
         elif kind == "children":
-            command = [*guide_command(target), *labels]
+            command = [*guide_command(target, processes=True), *labels]
         else:
             command = ["pgq_sql", "worker", target, *labels, "--concurrency", "4"]
             command += ["--poll-interval", "1s", "--log-level", "warning"]

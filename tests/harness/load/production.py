@@ -8,7 +8,7 @@
             node.start()
         report = production.finish()
 
-The same command also runs without `--processes`, once with threads and once with coroutines.
+The command runs three times: with threads, with coroutines, and with `--processes`.
 """
 
 import signal

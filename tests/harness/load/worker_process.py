@@ -14,17 +14,17 @@ from support.postgres.servers import ROOT
 EXIT_TIMEOUT = 90
 
 
-def guide_command(target, *, processes=True):
+def guide_command(target, *, processes=False):
     """Returns the command of the guide's systemd unit for the `Tasks` at the import path `target`.
 
-    The system chooses the ports, so that several workers can run at once.
+    The system chooses the ports, so that several workers can run at once. `processes` adds four
+    child processes.
     """
     unit = code("docs/howto/production.md", "ini").replace("\\\n", " ")
     printed = shlex.split(re.search(r"(?m)^ExecStart=\S*pgq worker app:tasks (.*)", unit)[1])
     options = ["0" if flag.endswith("-port") else word for flag, word in pairwise(["", *printed])]
-    position = options.index("--processes")
-    if not processes:
-        del options[position : position + 2]
+    if processes:
+        options += ["--processes", "4"]
     return ["pgq_sql", "worker", target, *options]
 
 

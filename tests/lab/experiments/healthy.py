@@ -53,9 +53,9 @@ BURST_SECONDS = 4
 PAUSE_SECONDS = 40
 TIMEOUT = 300
 COMMANDS = {
-    "threads": guide_command(f"{healthy_app.__name__}:blocking", processes=False),
-    "processes": guide_command(f"{healthy_app.__name__}:blocking"),
-    "coroutines": guide_command(f"{healthy_app.__name__}:coroutines", processes=False),
+    "threads": guide_command(f"{healthy_app.__name__}:blocking"),
+    "processes": guide_command(f"{healthy_app.__name__}:blocking", processes=True),
+    "coroutines": guide_command(f"{healthy_app.__name__}:coroutines"),
 }
 BATCHES = [
     ("threads", "processes", "coroutines", "coroutines"),

@@ -1,1 +1,1 @@
-"""Stages ordinary incidents against the set-ups that the manual prints."""
+"""Stages ordinary incidents against workers with default settings."""

@@ -1,7 +1,6 @@
-"""The application of each incident. The file release.pickle holds the page's settings."""
+"""The application of each incident. The file release.pickle describes the release."""
 
 import asyncio
-import atexit
 import ctypes
 import os
 import pickle
@@ -16,24 +15,25 @@ from pkgutil import resolve_name
 import psycopg
 
 from pgq_sql import AsyncClient, Client
-from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.tasks import Tasks, async_current_job, current_job
 
 release = pickle.loads(Path("release.pickle").read_bytes())
 
-if release["django"] is None:
+if not release["is_django"]:
     if Path("pooled.py").exists():
         client = resolve_name("pooled:client")
     else:
         client = AsyncClient() if release["is_async"] else Client()
     middleware = list(map(resolve_name, release["middleware"]))
-    tasks = Tasks(client, application=release["application"], middleware=middleware)
+    tasks = Tasks(client, middleware=middleware)
 else:
     from django.db import connection, transaction
 
     from pgq_sql.django import atomic_ack, tasks
 
 COUNT_SALE = "update sales set n = n + 1"
-buffer = []
+# As in Celery, a task is retried only if it asks for that.
+CELERY_RETRIES = {"autoretry_for": (OSError,), "max_retries": 60, "retry_backoff": True}
 
 
 def note(event):
@@ -58,7 +58,7 @@ def decode_image():
 
 def count_sale():
     """Write on the application's own connection, outside the job's transaction."""
-    if release["django"] is None:
+    if not release["is_django"]:
         with psycopg.connect(os.environ["PGQ_DSN"], autocommit=True) as conn:
             conn.execute(COUNT_SALE)
     else:
@@ -71,7 +71,7 @@ def ack_in_transaction():
 
 
 def hang_after_ack():
-    if release["django"] is None:
+    if not release["is_django"]:
         ack_in_transaction()
         ask_supplier()
     else:
@@ -83,21 +83,9 @@ def block_imports():
     ask_supplier()
 
 
-@atexit.register
-def flush():
-    while buffer:
-        note(buffer.pop())
-
-
-def send():
-    buffer.append("sent")
-    if release["flushes"]:
-        flush()
-
-
 ACTIONS = {
     "call": call_service,
-    "step": lambda: current_job().step("ship", call_service, max_attempts=release["step_attempts"]),
+    "step": lambda: current_job().step("ship", call_service),
     "crash": lambda: os.kill(os.getpid(), signal.SIGKILL),
     "ask": ask_supplier,
     "decode": decode_image,
@@ -105,7 +93,6 @@ ACTIONS = {
     "transaction": ack_in_transaction,
     "ack": hang_after_ack,
     "block_imports": block_imports,
-    "send": send,
     "brief": lambda: time.sleep(0.05),
 }
 
@@ -134,8 +121,8 @@ ASYNC_ACTIONS = {
 }
 
 
-def must_wait(kind):
-    hangs = kind == "hang" or (kind == "hang_once" and current_job().attempt == 1)
+def must_wait(kind, attempt):
+    hangs = kind == "hang" or (kind == "hang_once" and attempt == 1)
     return hangs or (kind == "long" and not Path("repaired").exists())
 
 
@@ -146,15 +133,17 @@ def finish(kind):
 
 
 def blocking(kind: str) -> None:
+    attempt = current_job().attempt
     note(f"start_{kind}")
-    while must_wait(kind):
+    while must_wait(kind, attempt):
         time.sleep(0.2)
     finish(kind)
 
 
 async def coroutine(kind: str) -> None:
+    attempt = async_current_job().attempt
     note(f"start_{kind}")
-    while must_wait(kind):
+    while must_wait(kind, attempt):
         await asyncio.sleep(0.2)
     if kind in ASYNC_ACTIONS:
         await ASYNC_ACTIONS[kind]()
@@ -173,7 +162,7 @@ def new_receipt(order: int, language: str = "en") -> None:
 if release["is_celery"]:
     from pgq_sql.celery import App
 
-    work = App(tasks).task(**release["task"])(blocking)
+    work = App(tasks).task(**CELERY_RETRIES, **release["task"])(blocking)
     enqueue = work.delay
 else:
     work = tasks.task(**release["task"])(coroutine if release["is_async"] else blocking)
@@ -185,7 +174,7 @@ if version := release["receipt"]:
 
 for name in release["schedules"]:
     call = work.prepare(name)
-    tasks.schedule(call, every=timedelta(seconds=1), name=name, overlap=release["overlap"])
+    tasks.schedule(call, every=timedelta(seconds=1), name=name)
 
 if Path("imports_hang").exists():
     note("import_hangs")

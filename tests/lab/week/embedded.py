@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from psycopg.conninfo import conninfo_to_dict
 
-from lab.week.incidents import PATIENCE, SHORT_TIMEOUT, begin
+from lab.week.incidents import PATIENCE, SHORT_TIMEOUT, attempts_of_done_jobs, begin
 from support.postgres.tls_server import tls_dsn
 
 GRACE_SECONDS = 30
@@ -21,8 +21,8 @@ def open_response(stage):
     with _connect(stage) as browser:
         browser.request("GET", "/events")
         assert browser.getresponse().status == 200
-        _shut_down(server)
-    return stage.sql("select state from pgq_sql.jobs") == [("ready",)]
+        _restart(stage, server)
+    return stage.until(stage.is_empty) and attempts_of_done_jobs(stage) == [1]
 
 
 def start_during_outage(stage):
@@ -32,15 +32,6 @@ def start_during_outage(stage):
         stage.worker()
         assert (_status(stage, "/healthz"), _status(stage, "/livez")) == (503, 200), stage.output()
     return stage.until(stage.is_empty) and _status(stage, "/healthz") == 200
-
-
-def ended_worker(stage):
-    stage.deploy(queue="forgotten", schedules=["poll"])
-    server = stage.worker()
-    _wait_until_not_live(stage)
-    stage.sql("select pgq_sql.create_queue('forgotten')")
-    _restart(stage, server)
-    return "QueueNotFound" in stage.output() and stage.until(lambda: stage.count("done_poll"))
 
 
 def stalled_worker(stage, kind, jobs):
@@ -74,15 +65,11 @@ def changed_password(stage):
     return stage.until(stage.is_empty) and stage.count("done_long") == 1
 
 
-def _shut_down(server):
+def _restart(stage, server):
     server.terminate()
     server.join(GRACE_SECONDS)
     server.kill()
     server.join()
-
-
-def _restart(stage, server):
-    _shut_down(server)
     stage.expire_leases()
     stage.repair()
     stage.worker()
@@ -115,7 +102,6 @@ def _connect(stage):
 EMBEDDED = {
     "open response": open_response,
     "start during an outage": start_during_outage,
-    "ended worker": ended_worker,
     "blocked loop": lambda stage: stalled_worker(stage, "block_loop", 1),
     "ignored timeouts": lambda stage: stalled_worker(stage, "ignore_timeout", MAX_ABANDONED + 1),
     "changed password": changed_password,

@@ -2,8 +2,8 @@
 
 SECTION = "Jobs were enqueued by mistake"
 JOBS = 20_000
-CLAIMED_JOBS = 5
-"""The most jobs that a worker with one child may have claimed before the pause."""
+CLAIMED_JOBS = 100
+"""More jobs than a default worker can have claimed before the pause."""
 
 
 def flood_of_group(stage):

@@ -1,11 +1,16 @@
 """Each function stages an incident, and returns whether the application survives it."""
 
+import time
 from datetime import timedelta
 from functools import partial
 
 SHORT_TIMEOUT = timedelta(seconds=1)
 PATIENCE = 20
 """The seconds without a new attempt after which a worker counts as stalled."""
+OUTAGE_SECONDS = 40
+"""Longer than the default lease."""
+HANGING_CALLS = 50
+"""More than a worker replaces, so that one in threads exits."""
 
 
 def begin(stage, *kinds, **release):
@@ -26,6 +31,25 @@ def run_until_stalled(stage, kind):
             return
 
 
+def attempts_of_done_jobs(stage):
+    return [attempt for (attempt,) in stage.sql("select attempt from pgq_sql.done_jobs")]
+
+
+def only_these_run(stage, running, stopped):
+    """Return whether a time comes in which the first schedules tick, and the others do not."""
+
+    def is_reached():
+        before = {name: stage.count(f"done_{name}") for name in (*running, *stopped)}
+
+        def runs(name):
+            return stage.count(f"done_{name}") - before[name]
+
+        assert stage.wait(lambda: min(map(runs, running)) >= 5, 3 * PATIENCE), stage.output()
+        return not any(map(runs, stopped))
+
+    return stage.wait(is_reached)
+
+
 def outage(kind, stage):
     begin(stage, kind)
     assert stage.until(lambda: stage.skipped >= 600 or stage.is_empty()), stage.output()
@@ -33,32 +57,38 @@ def outage(kind, stage):
     return stage.until(stage.is_empty) and stage.count(f"done_{kind}") == 1
 
 
+def long_database_outage(stage):
+    begin(stage, "long")
+    with stage.database_down():
+        time.sleep(OUTAGE_SECONDS)
+    assert stage.until(lambda: stage.records_of("long")), stage.output()
+    stage.repair()
+    return stage.until(stage.is_empty) and len(attempts_of_done_jobs(stage)) == 1
+
+
 def hanging_calls(stage):
-    begin(stage, *["hang_once"] * 10, timeout=SHORT_TIMEOUT)
-    run_until_stalled(stage, "hang_once")
-    return stage.count("done_hang_once") >= 10
+    stage.supervise(begin(stage, *["hang_once"] * HANGING_CALLS, timeout=SHORT_TIMEOUT))
+    return stage.until(stage.is_empty) and stage.count("done_hang_once") == HANGING_CALLS
 
 
 def endless_hang(stage):
-    begin(stage, "hang", timeout=SHORT_TIMEOUT)
+    stage.supervise(begin(stage, "hang", timeout=SHORT_TIMEOUT))
     run_until_stalled(stage, "hang")
     stage.enqueue("later")
     return stage.until(lambda: stage.count("done_later") and stage.is_empty(), PATIENCE)
 
 
+def slow_call(stage):
+    timeout = 3 * SHORT_TIMEOUT
+    begin(stage, "long", timeout=timeout)
+    overlaps = stage.until(lambda: stage.count("start_long") > 1, 4 * timeout.total_seconds())
+    stage.repair()
+    return not overlaps and stage.until(stage.is_empty) and len(attempts_of_done_jobs(stage)) == 1
+
+
 def crashing_job(stage):
-    worker = begin(stage, "crash")
-    assert stage.until(lambda: not worker.is_alive() or stage.count("start_crash") > 2, 60)
-    if worker.is_alive():
-        return not stage.is_empty()  # only its child processes die, and the job is retried
-    for _ in range(5):
-        stage.expire_leases()
-        if stage.is_empty():
-            return True
-        worker = stage.worker()
-        assert stage.until(lambda worker=worker: not worker.is_alive())
-    stage.expire_leases()
-    return stage.is_empty()
+    stage.supervise(begin(stage, "crash"))
+    return stage.until(stage.is_empty) and stage.count("start_crash") <= 6
 
 
 def deployments(stage):
@@ -74,15 +104,13 @@ def deployments(stage):
         worker = stage.worker()
         assert stage.until(lambda killed=killed: stage.count("start_long") > killed)
     stage.repair()
-    return stage.until(stage.is_empty) and stage.count("done_long") == 1
+    return stage.until(stage.is_empty) and attempts_of_done_jobs(stage) == [1]
 
 
 def removed_schedule(stage):
-    worker = begin(stage, "first", schedules=["kept", "removed"])
-    worker.terminate()
-    worker.join()
+    stage.stop(begin(stage, "first", schedules=["kept", "removed"]))
     begin(stage, "second", schedules=["kept"])
-    return stage.sql("select name from pgq_sql.schedules") == [("kept",)]
+    return only_these_run(stage, ["kept"], ["removed"])
 
 
 def history(stage):
@@ -93,10 +121,16 @@ def history(stage):
 
 def missing_queue(stage):
     stage.deploy(queue="forgotten")
-    if not stage.enqueue("first"):
-        return "QueueNotFound" in stage.output()
     stage.worker()
-    return stage.until(lambda: stage.count("done_first"))
+    assert stage.wait(lambda: stage.sql("select from pgq_sql.queues where queue = 'forgotten'"))
+    return stage.enqueue("first") and stage.until(lambda: stage.count("done_first"))
+
+
+def missing_metrics_directory(stage):
+    stage.environment["PROMETHEUS_MULTIPROC_DIR"] = str(stage.folder / "missing")
+    begin(stage, "first", middleware=["pgq_sql.metrics.timed"])
+    stage.until(lambda: stage.is_empty() or stage.count("start_first") > 1)
+    return stage.sql("select attempt from pgq_sql.done_jobs") == [(1,)]
 
 
 INCIDENTS = {
@@ -109,4 +143,7 @@ INCIDENTS = {
     "removed schedule": removed_schedule,
     "history": history,
     "missing queue": missing_queue,
+    "long database outage": long_database_outage,
+    "missing metrics directory": missing_metrics_directory,
 }
+THREADS = {"slow call": slow_call}

@@ -30,8 +30,8 @@ def rotation(store, stage):
     sessions = f"select pid from pg_stat_activity where usename = '{user}'"
 
     def is_listening():
-        pids = f"{sessions} and application_name = 'listener'"
-        return stage.sql(f"select from pg_locks where locktype = 'advisory' and pid in ({pids})")
+        locks = "select from pg_locks where locktype = 'advisory' and mode = 'ShareLock'"
+        return stage.sql(f"{locks} and pid in ({sessions})")
 
     def works():
         return (
@@ -42,8 +42,10 @@ def rotation(store, stage):
 
     store(stage, user, password)
     stage.deploy()
-    # Each job gets a new child, which must log in.
-    stage.worker("--max-jobs-per-process=1", f"--listener-dsn={dsn} application_name=listener")
+    if stage.setup.has_children:  # each job gets a new child, which must log in
+        stage.worker("--max-jobs-per-process=1", f"--listener-dsn={dsn}")
+    else:
+        stage.worker()
     assert works(), stage.output()
 
     password = secrets.token_hex()
@@ -56,7 +58,7 @@ def rotation(store, stage):
 
 
 def rotation_with_pool(stage):
-    example = code(f"{stage.setup.connection_guide}#Passwords that change", "python")
+    example = code("docs/howto/connections.md#Passwords that change", "python")
     (stage.folder / "pooled.py").write_text(example)
     return rotation(store_for_pool, stage)
 

@@ -1,66 +1,41 @@
 """Incidents of schedules, which tick every second. Each returns whether the manual holds."""
 
-import re
 from functools import partial
 
-from lab.week.incidents import PATIENCE, SHORT_TIMEOUT
-from support.pages import set_clock, text_of
+from lab.week.incidents import PATIENCE, SHORT_TIMEOUT, only_these_run
+from support.pages import set_clock
 
 HOUR = 3600
-OLD, NEW = ["kept", "removed"], ["kept"]
-MISSING = "missing schedule"
+OLD, NEW = ["kept", "removed"], ["kept", "added"]
 AHEAD = "schedule ahead of the clock"
 
 
-def troubled_schedule(kind, stage):
-    def has_started_second_job():
-        attempts = stage.sql("select max_attempts from pgq_sql.jobs")
-        assert attempts in ([], [(5,)]), f"max_attempts of the live jobs: {attempts}"
-        return stage.count(f"start_{kind}") > 5
-
-    stage.deploy(schedules=[kind], timeout=2 * SHORT_TIMEOUT)
-    stage.worker()
-    assert stage.wait(has_started_second_job), stage.output()
+def troubled_schedule(kind, stage, **task):
+    stage.deploy(schedules=[kind], **task)
+    stage.supervise(stage.worker())
+    assert stage.wait(lambda: stage.count(f"start_{kind}") > 50), stage.output()
     assert stage.enqueue("later"), stage.output()
     assert stage.wait(lambda: stage.count("done_later"), PATIENCE), "another job does not run"
     stage.repair()
     return stage.wait(lambda: stage.count(f"done_{kind}"), PATIENCE)
 
 
-def guided_rollback(stage):
-    option = re.search(r"worker with `(--[\w-]+)`", text_of(stage.setup.rollback_steps))[1]
+def rollback(stage):
     stage.stop(_release(stage, OLD))
-    stage.stop(_release(stage, NEW))
-    assert _names(stage) == NEW
-    _release(stage, OLD, option)
-    _move_clock(stage, hours=1)
-    return _names(stage) == OLD and MISSING not in stage.warnings()
-
-
-def plain_rollback(stage):
-    stage.stop(_release(stage, OLD))
-    stage.stop(_release(stage, NEW))
-    refused = _release(stage, OLD)
-    assert _names(stage) == NEW
-    assert "--force-schedules" in stage.output(), "the log names no remedy"
-    for hours in 1, 26:
-        _move_clock(stage, hours)
-        assert MISSING in stage.warnings(), f"no finding after {hours} h"
-    stage.stop(refused)
+    worker = _release(stage, NEW)
+    assert only_these_run(stage, NEW, ["removed"]), stage.output()
+    stage.stop(worker)
     _release(stage, OLD)
-    return _names(stage) == OLD and MISSING not in stage.warnings()
+    return only_these_run(stage, OLD, ["added"])
 
 
 def normal_rollout(stage):
     stage.stop(_release(stage, OLD))
     _release(stage, NEW)
     restarted = _release(stage, OLD)
-    during = stage.warnings()
-    assert "refused schedules" in during
+    assert only_these_run(stage, [*OLD, *NEW], []), stage.output()
     stage.stop(restarted)
-    _release(stage, NEW)
-    _move_clock(stage, hours=1)
-    return _names(stage) == NEW and MISSING not in during + stage.warnings()
+    return only_these_run(stage, NEW, ["removed"])
 
 
 def corrected_clock(stage):
@@ -77,10 +52,10 @@ def corrected_clock(stage):
     return continues and AHEAD not in stage.warnings()
 
 
-def _release(stage, schedules, *options):
+def _release(stage, schedules):
     """Return a worker that has declared these schedules and sent its first report."""
     stage.deploy(schedules=schedules)
-    worker = stage.worker(*options)
+    worker = stage.worker()
     report = f"select from pgq_sql.workers where pid = {worker.pid}"
     assert stage.wait(lambda: stage.sql(report)), stage.output()
     return worker
@@ -94,15 +69,10 @@ def _move_clock(stage, hours):
     assert stage.wait(lambda: stage.sql(live) == before), stage.output()
 
 
-def _names(stage):
-    return [name for (name,) in stage.sql("select name from pgq_sql.schedules order by name")]
-
-
 SCHEDULES = {
     "failing schedule": partial(troubled_schedule, "call"),
-    "hanging schedule": partial(troubled_schedule, "long"),
-    "rollback of a schedule": guided_rollback,
-    "rollback without the steps": plain_rollback,
+    "hanging schedule": partial(troubled_schedule, "long", timeout=SHORT_TIMEOUT),
+    "rollback of a schedule": rollback,
     "normal rollout": normal_rollout,
     "corrected clock": corrected_clock,
 }

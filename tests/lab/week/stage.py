@@ -1,4 +1,4 @@
-"""A database, an application with a page's settings, and the application's processes."""
+"""A database, an application with default settings, and the application's processes."""
 
 import os
 import pickle
@@ -17,15 +17,10 @@ import psycopg
 
 from support.commands.forked import start_module
 from support.integrations.django_project import Project
-from support.pages import create_queues, files_of, queue_statements, session
+from support.pages import files_of, session, text_of
 
 TIMEOUT = 300
-LOCAL_VALUES = {
-    "--processes": "1",
-    "--health-port": "0",
-    "--metrics-port": "0",
-    "--metrics-host": "127.0.0.1",
-}
+FASTAPI_GUIDE, INCIDENT_GUIDE = "docs/howto/fastapi.md", "docs/howto/incidents.md"
 EVENT_STREAM = """
 from fastapi.responses import StreamingResponse
 
@@ -46,39 +41,33 @@ class Stage(ExitStack):
         self.environment = os.environ | {"PGQ_DSN": dsn}
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.working_directory = self.folder
-        self.queue = setup.task.get("queue", "default")
+        self.queue = "default"
+        self._supervised = None
         self._conn = self.enter_context(psycopg.connect(dsn, autocommit=True))
         self.skipped = 0.0
         """The seconds of all retry delays that were skipped."""
         (self.folder / "events").touch()
         shutil.copy(Path(__file__).with_name("app.py"), self.folder)
-        if setup.django is not None:
-            setting = {"TASK_MODULES": ["app"], **setup.django}
+        if setup.is_django:
             self._project = Project(self.folder, dsn)
-            self._project.write("settings.py", f"import datetime\nPGQ = {setting}\n")
-        if setup.uvicorn is not None:
+            self._project.write("settings.py", "PGQ = {'TASK_MODULES': ['app']}\n")
+        if setup.is_embedded:
             self._write_web_application()
-        for setting in setup.role_settings:  # the stages share the role
-            self.execute(f"alter role current_user in database {database} set {setting}")
-        for statement in queue_statements(setup.page):
-            self.sql(statement)
-        create_queues(setup.page, dsn)
+        self.execute("select pgq_sql.create_queue(%s)", [self.queue])
 
-    def deploy(self, schedules=(), timeout=None, middleware=(), receipt=None, **task):
-        """Release the application. `timeout` shortens the page's timeout, if it has one.
+    def deploy(self, schedules=(), middleware=(), receipt=None, **task):
+        """Release the application. `task` has the arguments of the task's decorator.
 
         `receipt` adds the "old" or the "new" version of a second task.
         """
-        if timeout and "timeout" in self.setup.task:
-            task["timeout"] = timeout
         release = asdict(self.setup) | {
-            "task": self.setup.task | task,
+            "task": task,
             "schedules": schedules,
             "middleware": middleware,
             "receipt": receipt,
         }
         (self.folder / "release.pickle").write_bytes(pickle.dumps(release))
-        if self.setup.django is not None:
+        if self.setup.is_django:
             self._project.write("settings.py", f"PGQ['MIDDLEWARE'] = {list(middleware)}\n")
             assert self._run(self.folder / "manage.py", "migrate"), self.output()
 
@@ -88,26 +77,30 @@ class Stage(ExitStack):
     def evaluate(self, expression):
         """Evaluate it in a process of the application, and return whether that succeeds."""
         program = f"import app; {expression}"
-        if self.setup.django is None:
+        if not self.setup.is_django:
             return self._run("-c", program)
         return self._run(self.folder / "manage.py", "shell", "-c", program)
 
-    def worker(self, *more):
-        # For an option such as --force-schedules, the guide starts `pgq worker`.
-        if self.setup.uvicorn is not None and not more:
+    def worker(self, *options):
+        if self.setup.is_embedded:
+            printed = re.search(r"uvicorn app:app(.*)", text_of(FASTAPI_GUIDE))[1]
             program = "import uvicorn; uvicorn.main()"
-            return self._start("-c", program, "web:app", "--port=0", *self.setup.uvicorn)
-        given = self.setup.worker
-        flags = [LOCAL_VALUES.get(*pair) for pair in zip(["", *given], given, strict=False)]
-        if self.setup.django is None:
-            return self._start("pgq_sql", "worker", "app:tasks", *flags, *more)
-        return self._start(self.folder / "manage.py", "pgq", "worker", *flags, *more)
+            return self._start("-c", program, "web:app", "--port=0", *shlex.split(printed))
+        if self.setup.has_children:
+            options = ("--processes=1", *options)
+        if self.setup.is_django:
+            return self._start(self.folder / "manage.py", "pgq", "worker", *options)
+        return self._start("pgq_sql", "worker", "app:tasks", *options)
+
+    def supervise(self, worker):
+        """Make `wait` and `until` replace the worker whenever it has exited."""
+        self._supervised = worker
 
     def stop(self, worker):
         worker.terminate()
         worker.join(TIMEOUT)
         # uvicorn raises the signal again after its shutdown.
-        expected = 0 if self.setup.uvicorn is None else -signal.SIGTERM
+        expected = -signal.SIGTERM if self.setup.is_embedded else 0
         assert worker.exitcode == expected, self.output()
 
     @contextmanager
@@ -135,14 +128,13 @@ class Stage(ExitStack):
     def command(self, printed, *more):
         """Run a guide's `pgq` command on the application's queue."""
         _, *words = shlex.split(re.sub("mails|imports", self.queue, printed))
-        program = ["pgq_sql"] if self.setup.django is None else [self.folder / "manage.py", "pgq"]
+        program = [self.folder / "manage.py", "pgq"] if self.setup.is_django else ["pgq_sql"]
         assert self._run(*program, *words, *more), self.output()
 
     def remedy(self, heading):
         """Return a function for each command in that section of the guide to incidents."""
         return [
-            partial(self.command, command)
-            for command, _ in session(f"{self.setup.incident_guide}#{heading}")
+            partial(self.command, command) for command, _ in session(f"{INCIDENT_GUIDE}#{heading}")
         ]
 
     def wait(self, condition, seconds=TIMEOUT):
@@ -151,6 +143,9 @@ class Stage(ExitStack):
         while not condition():
             if time.monotonic() > deadline:
                 return False
+            if self._supervised and not self._supervised.is_alive():
+                self.expire_leases()
+                self._supervised = self.worker()
             time.sleep(0.2)
         return True
 
@@ -187,8 +182,8 @@ class Stage(ExitStack):
         return "".join(path.read_text() for path in self.folder.glob("*/std*"))
 
     def _write_web_application(self):
-        """Write the page's application, with the experiment's task and one more route."""
-        files = files_of(self.setup.page)
+        """Write the guide's application, with the experiment's task and one more route."""
+        files = files_of(FASTAPI_GUIDE)
         (self.folder / "web.py").write_text(files["app.py"] + EVENT_STREAM)
         (self.folder / "models.py").write_text(files["models.py"])
         (self.folder / "jobs.py").write_text("from app import client, tasks, work as send_receipt")

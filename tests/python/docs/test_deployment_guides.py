@@ -30,19 +30,13 @@ def send() -> None:
 
 tasks.schedule(send.prepare(), cron="@yearly")
 """
-BLOCKED_APP = f"""
-import os, psycopg
-
-{code(PAGE, "python")}
-@tasks.task(queue="mails")
-def wait() -> None:
-    psycopg.connect(os.environ["PGQ_DSN"], autocommit=True).execute("select pg_advisory_lock(1)")
-"""
 
 
-def run_commands(dsn, heading):
+def run_commands(dsn, heading, folder):
+    (folder / "app.py").write_text(APP)
     for line in code(f"{PAGE}#{heading}", "sh").splitlines():
-        pgq(dsn, *shlex.split(line)[1:])
+        command = [sys.executable, "-m", "pgq_sql", *shlex.split(line)[1:]]
+        subprocess.run(command, cwd=folder, env={**os.environ, "PGQ_DSN": dsn}, check=True)
 
 
 def attempts_and_hours(conn):
@@ -54,18 +48,19 @@ def attempts_and_hours(conn):
 
 
 @pytest.fixture
-def roles(conn, database, role):
-    """Run the pipeline and the grants, and return a URI for each role of the page."""
-    run_commands(database, "Migrate in the deploy pipeline")
+def roles(conn, role):
+    """Create the queue, run the grants, and return a URI for each role of the page."""
+    conn.execute(code(f"{PAGE}#Migrate in the deploy pipeline", "sql"))
     grants = code(f"{PAGE}#Create roles", "sql")
     dsns = {name: role() for name in set(re.findall(r"shop_\w+", grants))}
     conn.execute(re.sub(r"shop_\w+", lambda name: conninfo_to_dict(dsns[name[0]])["user"], grants))
     return dsns
 
 
-def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, roles):
-    run_commands(database, "Migrate in the deploy pipeline")
-    run_commands(roles["shop_worker"], "Make sure that something sweeps")
+def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, tmp_path):
+    for _ in range(2):
+        run_commands(database, "Migrate in the deploy pipeline", tmp_path)
+    run_commands(database, "Make sure that something sweeps", tmp_path)
 
     assert attempts_and_hours(conn) in text_of(PAGE)
 
@@ -102,33 +97,6 @@ def test_each_alert_query_detects_its_condition(conn, connect, roles):
     assert pgq(UNREACHABLE, "doctor", fails=True).code == 3
 
 
-def test_the_statement_of_a_killed_job_ends(client, conn, connect, roles, tmp_path):
-    section, dsn = f"{PAGE}#End the statements of killed jobs", roles["shop_worker"]
-    statement = code(section, "sql")
-    assert statement == code("docs/howto/django-deploy.md#Roles", "sql")
-    connect(dsn).execute(statement.replace("shop_worker", conninfo_to_dict(dsn)["user"]))
-    check, shown = re.search(r"`(show \w+)` must print `(\w+)`", text_of(section)).groups()
-    assert connect(dsn).execute(check).fetchone() == (shown,)
-
-    def is_waiting():
-        return conn.execute(
-            "select exists (select from pg_locks"
-            " where not granted and pg_backend_pid() = any(pg_blocking_pids(pid)))"
-        ).fetchone()[0]
-
-    (tmp_path / "app.py").write_text(BLOCKED_APP)
-    conn.execute("select pg_advisory_lock(1)")
-    job_id = client.enqueue("mails", {}, headers={"task": "wait"}).job_id
-    command = [sys.executable, "-m", "pgq_sql", "worker", "app:tasks", "--processes=1"]
-    with subprocess.Popen(command, cwd=tmp_path, env={**os.environ, "PGQ_DSN": dsn}) as worker:
-        try:
-            wait_until(is_waiting, timeout=60, message="the task's statement")
-            client.cancel(job_id)
-            wait_until(lambda: not is_waiting(), timeout=60, message="the end of the statement")
-        finally:
-            worker.terminate()
-
-
 def test_the_image_gets_no_file_with_a_password():
     copied = re.findall(r"(?m)^(?:COPY|ADD) (.*) \S+$", code(PAGE, "dockerfile"))
     assert " ".join(copied).split() == ["requirements.txt", "*.whl", "app.py"]
@@ -138,20 +106,9 @@ def worker_command(source):
     if source == "unit":
         return shlex.split(re.search(r"(?m)^ExecStart=(.*)", code(PAGE, "ini"))[1])
     if source == "container":
-        dockerfile = code(PAGE, "dockerfile").replace(", \\\n", ",")
+        dockerfile = code(PAGE, "dockerfile")
         return [*json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1]), "--queue-metrics"]
     return shlex.split(code("docs/howto/connections.md#Connection poolers", "sh"))
-
-
-def restarted_container(folder):
-    """Return the image's entrypoint and variables, with a stale file in its metrics directory."""
-    dockerfile = code(PAGE, "dockerfile")
-    created = re.search(r"install -d -o shop (\S+)", dockerfile)[1]
-    dockerfile = dockerfile.replace(created, "metrics")
-    (folder / "metrics").mkdir()
-    (folder / "metrics" / "histogram_1.db").write_text("stale")
-    variables = dict(one.split("=") for one in re.search(r"(?m)^ENV (.*)", dockerfile)[1].split())
-    return json.loads(re.search(r"(?m)^ENTRYPOINT (.*)", dockerfile)[1]), variables
 
 
 @pytest.mark.parametrize("source", ["container", "unit", "pooler"])
@@ -165,9 +122,8 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
         env={**os.environ, "PGQ_DSN": roles["shop_web"]},
         check=True,
     )
-    entrypoint, variables = restarted_container(tmp_path) if source == "container" else ([], {})
-    # Free ports on the loopback address, and one child process.
-    local = {"8080": "0", "9464": "0", "0.0.0.0": "127.0.0.1", "4": "1"}
+    # Free ports on the loopback address.
+    local = {"8080": "0", "9464": "0", "0.0.0.0": "127.0.0.1"}
     arguments = [
         dsn if word.startswith("postgresql://") else local.get(word, word)
         for word in worker_command(source)[1:]
@@ -176,9 +132,9 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
     with (
         log.open("w") as stderr,
         subprocess.Popen(
-            [*entrypoint, sys.executable, "-m", "pgq_sql", *arguments],
+            [sys.executable, "-m", "pgq_sql", *arguments],
             cwd=tmp_path,
-            env={**os.environ, **variables, "PGQ_DSN": dsn},
+            env={**os.environ, "PGQ_DSN": dsn},
             stderr=stderr,
         ) as worker,
     ):

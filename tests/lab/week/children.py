@@ -1,7 +1,6 @@
-"""Incidents in which a worker loses a child process. Each returns whether the manual holds."""
+"""Incidents of a worker with child processes. Each returns whether the manual holds."""
 
 import re
-import time
 from datetime import timedelta
 
 import psycopg
@@ -9,28 +8,11 @@ import psycopg
 from lab.week.incidents import PATIENCE, SHORT_TIMEOUT, begin
 from support.worker.probes import probe
 
-OUTAGE_SECONDS = 40
-"""Longer than the default lease."""
 SECONDS_WITHOUT_CHILD = 30
 """After this time, a worker is not ready."""
 SLOT_TIMEOUT = timedelta(seconds=25)
 """Longer than each of the first four retry delays, as the finding requires."""
 FINDING = "failing jobs hold slots"
-
-
-def long_database_outage(stage):
-    worker = begin(stage, "long")
-    with stage.database_down():
-        time.sleep(OUTAGE_SECONDS)
-    assert stage.until(lambda: stage.count("start_long") == 2), stage.output()
-    stage.repair()
-    assert stage.until(stage.is_empty), stage.output()
-    if "--metrics-port" in stage.setup.worker:
-        assert "pgq_worker_lost_leases_total 1.0" in _get(stage, "/metrics")[1], "no alert"
-    stage.stop(worker)
-    prints_report = stage.setup.uvicorn is None
-    is_counted = not prints_report or re.search(r"claimed .* lost 1\b", stage.output())
-    return bool(is_counted and stage.records_of("long")) and stage.count("done_long") == 1
 
 
 def statement_behind_lock(stage):
@@ -135,22 +117,32 @@ def shutdown_after_ack(stage):
     return is_named and not re.search("will run again(?!: 0)", stage.output())
 
 
-def missing_metrics_directory(stage):
-    stage.environment["PROMETHEUS_MULTIPROC_DIR"] = str(stage.folder / "missing")
-    begin(stage, "first", middleware=["pgq_sql.metrics.timed"])
-    stage.until(lambda: stage.is_empty() or stage.count("start_first") > 1)
-    return stage.sql("select attempt from pgq_sql.done_jobs") == [(1,)]
+def changed_files(stage):
+    worker = begin(stage, "hang", "later", receipt="old")
+    stage.deploy(receipt=None)
+    _replace_child(stage, worker)
+    is_explained = "files may have changed" in stage.output()
+    stage.worker()
+    return is_explained and stage.until(stage.is_empty) and stage.count("done_later") == 1
 
 
-def buffered_work(stage):
-    worker = begin(stage, *["send"] * 10)
-    assert stage.until(stage.is_empty), stage.output()
-    assert stage.enqueue("hang", "later"), stage.output()
-    assert stage.until(lambda: stage.count("start_hang")), stage.output()
+def switched_symlink(stage):
+    stage.working_directory = current = stage.folder / "current"
+    current.symlink_to(stage.folder)
+    worker = begin(stage, "hang", "later")
+
+    (new := stage.folder / "new").mkdir()
+    (new / "app.py").write_text("raise RuntimeError('this is the new release')")
+    current.unlink()
+    current.symlink_to(new)
+    _replace_child(stage, worker)
+    return stage.count("done_later") == 1
+
+
+def _replace_child(stage, worker):
+    """Cancel the job that hangs, and wait until a new child runs a job or stops the worker."""
     stage.sql(f"select pgq_sql.cancel({stage.job_id('hang')})")
-    assert stage.until(stage.is_empty), stage.output()
-    stage.stop(worker)
-    return stage.count("sent") == 10
+    assert stage.wait(lambda: stage.count("done_later") or not worker.is_alive()), stage.output()
 
 
 def _get(stage, path):
@@ -158,14 +150,13 @@ def _get(stage, path):
     return probe(int(re.search(rf"{path} on \S+ port (\d+)", stage.output())[1]), path)
 
 
-KILLS = {
-    "long database outage": long_database_outage,
+CHILDREN = {
     "statement behind a lock": statement_behind_lock,
     "repeated timeouts": repeated_timeouts,
     "location of a timeout": location_of_timeout,
     "location of a segmentation fault": location_of_segfault,
     "hanging replacement": hanging_replacement,
     "shutdown after the ack": shutdown_after_ack,
-    "missing metrics directory": missing_metrics_directory,
-    "buffered work": buffered_work,
+    "changed files": changed_files,
+    "switched symlink": switched_symlink,
 }
