@@ -53,7 +53,7 @@ class TaskLibrary:
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
-SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day", "max_crashes": 6}'"""
+SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day"}'"""
 CONFIGURED = replace(OURS, queue_settings=SETTINGS)
 TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
