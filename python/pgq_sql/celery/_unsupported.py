@@ -27,7 +27,7 @@ _REPLACED = {
     "use bind=True": "current_task",
     "compare the state with a string, such as 'SUCCESS'": "states",
     "give the task a queue of its own that has a rate limit": "rate_limit",
-    "use time_limit, which raises nothing in the task": (
+    "use time_limit, and clean up in a finally block": (
         "soft_time_limit SoftTimeLimitExceeded TimeLimitExceeded"
     ),
     "raise pgq_sql.DeadLetter or pgq_sql.Snooze": "Reject",

@@ -43,8 +43,8 @@ class PgqBackend(ConfiguredBackend):
     the queues that tasks name in their definitions.
 
     `task_started` is sent for each attempt and after each wait. `task_finished` is sent before the
-    final outcome is stored, but not after a cancellation, expiry, crash or kill. An exception
-    after `atomic_ack` has committed counts as a success.
+    final outcome is stored, but not after a cancellation, expiry, crash or interruption. An
+    exception after `atomic_ack` has committed counts as a success.
 
     Each coroutine has its own event loop, and is not cancelled if its lease is lost.
     """

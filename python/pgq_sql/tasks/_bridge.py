@@ -26,6 +26,7 @@ from ..worker._internal import (
     new_thread,
     note_loop,
     run_until_done,
+    uninterrupted,
 )
 
 LOST_CHECK_INTERVAL = 0.05
@@ -110,17 +111,21 @@ def run_in_loop(
         )
     note_loop(loop)
     context = copy_context()
-    loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run(), context=context)))
     cancelled = False
-    while not ended.wait(LOST_CHECK_INTERVAL):
-        if loop.is_closed():
-            raise InvalidState("the tasks' event loop has ended")
-        if started.done() and started.result().done() and not ended.is_set():
-            # The task was cancelled before its first step.
-            raise Snooze(timedelta(0)) if lost else asyncio.CancelledError
-        if lost and not cancelled:
-            cancelled = True
-            loop.call_soon_threadsafe(cancel)
+    # In a child process, this thread must go on to cancel the coroutine and to wait for it.
+    with uninterrupted:
+        loop.call_soon_threadsafe(
+            lambda: started.set_result(loop.create_task(run(), context=context))
+        )
+        while not ended.wait(LOST_CHECK_INTERVAL):
+            if loop.is_closed():
+                raise InvalidState("the tasks' event loop has ended")
+            if started.done() and started.result().done() and not ended.is_set():
+                # The task was cancelled before its first step.
+                raise Snooze(timedelta(0)) if lost else asyncio.CancelledError
+            if lost and not cancelled:
+                cancelled = True
+                loop.call_soon_threadsafe(cancel)
     return outcome.take(context)
 
 

@@ -97,7 +97,8 @@ class Tasks(_Registry[S]):
     in a child process after its start-up, the worker logs that and replaces the child.
 
     The lifespan ends without waiting for a task that outlasts `drain_timeout`. A child process has
-    10 seconds to end it, and does not end it if the child is killed or is still starting.
+    10 seconds to end it, or 3 from the interruption of its task. A child that is killed or is still
+    starting does not end it.
     """
 
     _prepare = "write task.prepare(...)"

@@ -49,7 +49,7 @@ def _overridden(options: Options, default_concurrency: int) -> Iterator[str]:
                 f" processes={options.processes}, because each process runs one handler at a time"
             )
         if options.max_abandoned != MAX_ABANDONED:
-            yield "max_abandoned has no effect with processes, because a timeout kills the process"
+            yield "max_abandoned has no effect with processes, because a timeout ends the process"
     if options.listener_dsn and not options.listen:
         yield "listener_dsn has no effect with listen=False"
 

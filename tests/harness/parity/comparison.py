@@ -14,14 +14,14 @@ PERMITTED = {
     "stop": (
         ("howto/timeouts.md", "Without children, it cancels a coroutine."),
         ("howto/timeouts.md", "It cannot stop a sync handler that runs in a thread"),
-        ("howto/workers.md", "Kills the child"),
-        ("howto/processes.md", "`finally` blocks do not run"),
+        ("howto/workers.md", "Interrupts the task"),
+        ("howto/processes.md", "A coroutine is cancelled instead"),
     ),
     # psycopg logs that it cannot roll back on the connection that a timeout has closed.
-    "rollback": (("howto/processes.md", "`finally` blocks do not run"),),
+    "rollback": (("howto/processes.md", "psycopg cancels its running statement"),),
     "lifespan": (
         ("reference/python/tasks.md", "Each process that runs tasks enters it before the first"),
-        ("reference/python/tasks.md", "does not end it if the child is killed"),
+        ("reference/python/tasks.md", "A child that is killed or is still starting does not end it"),
     ),
 }
 """The aspects in which workers may differ, with the pages and sentences that say so."""
@@ -65,8 +65,7 @@ def _expected(kind, setup, scenarios):
         expected = vars(one) | (one.in_tasks if setup.typed else {})
         yield from ((case, aspect, expected[aspect]) for aspect in EXPECTED_ASPECTS)
         is_coroutine = kind.is_async if form == "handler" else form == "async task"
-        notices_stop = one.hangs and not kind.has_children
-        yield case, "stop", ["cancelled" if is_coroutine else "lost"] if notices_stop else []
+        yield case, "stop", ["cancelled" if is_coroutine else "lost"] if one.hangs else []
         is_out_of_time = one.timed or "max_run_time" in one.options
         yield case, "location", [one.function.func.__name__] if is_out_of_time else []
         counts.update(one.counts.split())
@@ -84,5 +83,5 @@ def _is_valid_lifespan(kind, events, scenarios):
     """Return whether each process has started it once, and ended it unless it was killed."""
     started, ended = ([pid for one, pid in events if one == name] for name in ("start", "end"))
     if kind.has_children and any(one.hangs or one.timed for one in scenarios):
-        return len(set(started)) == len(started) > 0 and ended in ([], started[-1:])
+        return len(set(started)) == len(started) > 0 and Counter(ended) <= Counter(started)
     return len(started) == 1 and ended == started

@@ -165,6 +165,10 @@ async def hang(job):
         except asyncio.CancelledError:
             stopped("cancelled")
             raise
-    elif job.lost.wait(PATIENCE):
-        stopped("lost")
+    else:
+        try:
+            job.lost.wait(PATIENCE)
+        finally:  # a child also raises an exception here
+            if job.lost:
+                stopped("lost")
     raise RuntimeError("the worker should ignore this error")

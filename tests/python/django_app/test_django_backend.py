@@ -138,6 +138,36 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
     ]
 
 
+@pytest.mark.slow
+def test_a_task_that_is_stopped_in_a_child_sends_no_task_finished(shop):
+    shop.write(
+        "shop/tasks.py",
+        """
+        import time
+
+        from pgq_sql.django import client
+        from pgq_sql.tasks import current_job
+
+        def finished(**_):
+            print("task_finished")
+
+        import_module(f"{settings.API}.signals").task_finished.connect(finished)
+
+        @task
+        def cancel_itself():
+            try:
+                client.cancel(current_job().job_id)
+                time.sleep(600)
+            finally:
+                print("finally")
+        """,
+    )
+    shop.manage("migrate")
+    shop.script("from shop.tasks import cancel_itself; cancel_itself.enqueue()")
+    done = shop.python("manage.py", "pgq", "worker", "--until-idle", "--processes=1")
+    assert done.stdout.splitlines()[:-1] == ["finally"]  # the last line is the report
+
+
 def test_each_task_has_its_own_figures(shop):
     shop.write(
         "run.py",

@@ -133,17 +133,3 @@ def test_a_segmentation_fault(mode, client, caplog, monkeypatch):
     assert located(caplog) == ["decode", "resize"]
     assert client.get_job(job_id).last_error.endswith("process was killed by SIGSEGV")
     assert tracebacks(caplog) == [None]
-
-
-def finish_late(job):
-    if job.payload == "late":
-        time.sleep(3.2)
-
-
-@in_runners("processes")
-def test_a_child_that_was_asked_can_still_finish(mode, client, caplog, monkeypatch):
-    monkeypatch.setattr("pgq_sql.worker._process._remote_call.LOCATE_BEFORE", 600)
-    client.enqueue_many("q", ["late", "next"])
-    # The parent now asks after half of the timeout.
-    assert outcomes(mode.run(client, Consumer(finish_late, timeout=6 * SECOND))) == {"acked": 2}
-    assert "the handler was in" not in caplog.text

@@ -32,7 +32,7 @@ class ConsumerOptions:
     timeout: timedelta | None = None
     """The time limit for one handler call, after which the job is retried.
 
-    A coroutine is cancelled and a child process is killed. A thread cannot be interrupted:
+    A coroutine is cancelled and a child process is stopped. A thread cannot be interrupted:
     `job.lost` is set, and a second later it stops counting against `limit` and `concurrency`.
     """
     dead_letter_on: tuple[type[BaseException], ...] = ()

@@ -15,6 +15,7 @@ from ..._db._socket_abort import AbortableConnection
 from ...client._internal import Database, async_keeps_snapshot, keeps_snapshot
 from ...errors import InvalidState
 from .._runtime._call_timeout import TimedCall
+from .._runtime._interruption import Interrupted
 from .._runtime._outage import UNREACHABLE
 from ._ack import ack_in, require_may_ack
 from ._borrowing import database_for
@@ -96,8 +97,8 @@ def _tracked(
             for job in jobs:
                 job._claim.apply(Event.COMMIT_ACK)
     except BaseException as error:
-        # After a connection error, the commit may have succeeded.
-        if not isinstance(error, UNREACHABLE):
+        # After a connection error or an interruption, the commit may have succeeded.
+        if not isinstance(error, (*UNREACHABLE, Interrupted)):
             for job in unacked:
                 job._claim.apply(Event.ROLL_BACK_ACK)
         raise

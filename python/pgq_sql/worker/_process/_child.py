@@ -6,9 +6,8 @@ send `claim`, `progress` and `state`, and it sends `waiting` while the handler w
 Between calls it answers `connect` with `connected`. It ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
-sends `lost` and `shutdown`, and confirms `claim` and `progress` with `recorded`. Shortly before a
-timeout the parent sends `locate`, which that thread answers with `location`. Log records use a
-third and a fourth channel.
+sends `lost`, `shutdown` and `interrupt`, and confirms `claim` and `progress` with `recorded`. That
+thread answers `interrupt` with `location`. Log records use a third and a fourth channel.
 """
 
 from __future__ import annotations
@@ -44,11 +43,13 @@ from .._job._execute import execute
 from .._job._held_job import HeldJob, Lost, Shutdown, WorkerContext
 from .._job._jobs import job_factory
 from .._job._location import locate
+from .._job._settlements import released
 from .._job._sync_and_async import resolved
 from .._runners._context import adopt, current_call, reporting_waits
 from .._runners._loops import run_resuming
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._failures import ended_by, log_failure, new_thread
+from .._runtime._interruption import Interrupter, uninterrupted
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
 from ._channel import Channel, SharedFlag
@@ -138,10 +139,13 @@ class Parent:
         """The flags of the current call's jobs."""
         self.jobs: Sequence[HeldJob] = ()
         """The current call's jobs, once they have been decoded."""
+        self.interrupter = Interrupter()
+        self.must_stop = False
+        """Whether the parent has sent `interrupt`, which may overtake the call."""
 
     def send(self, *message: object) -> None:
         """Send a message from any thread."""
-        with self._sending:
+        with uninterrupted, self._sending:
             self._channel.send(*message)
 
     def report(self, job: HeldJob, text: JsonText) -> None:
@@ -154,7 +158,7 @@ class Parent:
 
     def record(self, kind: str, key: tuple[int, int], *values: object) -> None:
         """Send a message about a job of the current call. Return only when the parent has it."""
-        with self._recording:
+        with uninterrupted, self._recording:
             if key in self.lost:
                 self.send(kind, key, *values)
                 self._recorded.acquire()
@@ -186,6 +190,8 @@ class Parent:
     def start(self, rows: Sequence[Row]) -> None:
         """Mark the call as started, so that its jobs use an attempt if the child ends."""
         self.lost = {key_of(row): Lost() for row in rows}
+        if self.must_stop:
+            self._lose_all()
         self._started.set(True)
 
     def stop_timeout(self) -> None:
@@ -207,12 +213,19 @@ class Parent:
                         self.shutdown.ends_at = time.monotonic() + ends_in
                     case ("recorded",):
                         self._recorded.release()
-                    case ("locate",):
-                        self._send_location()
+                    case ("interrupt",):
+                        self._interrupt()
 
-    def _send_location(self) -> None:
+    def _interrupt(self) -> None:
         if jobs := self.jobs:
-            self.send("location", jobs[0].key, locate(jobs))
+            self.send("location", locate(jobs))
+        self.must_stop = True
+        self._lose_all()
+        self.interrupter.interrupt()
+
+    def _lose_all(self) -> None:
+        for lost in self.lost.values():
+            lost.set()
 
 
 class ReportedClaim(Claim):
@@ -223,8 +236,9 @@ class ReportedClaim(Claim):
         self._report = report
 
     def apply(self, event: Event) -> bool:
-        self._report(event)
-        return super().apply(event)
+        with uninterrupted:
+            self._report(event)
+            return super().apply(event)
 
 
 class Executor:
@@ -255,10 +269,13 @@ class Executor:
             )
         )
         run: Callable[..., object] = operator.call
-        self._invoke: Callable[..., object] = _django.call
+        self._was_stopped = False
+        self._invoke: Callable[..., object] = partial(_django.call, parent.interrupter.call)
         if isinstance(client, AsyncClient):
             run = partial(_run_in_loop, stack.enter_context(event_loop(time.monotonic)))
-            self._invoke = partial(_django.call, run, _django.call_async)
+            self._invoke = partial(
+                _django.call, run, _django.call_async, parent.interrupter.call_async
+            )
         self._run = run
         self._connections: Any = database_of(client).source
         stack.callback(run, client.close)
@@ -304,10 +321,13 @@ class Executor:
         self._logs.in_call = True
         settlements = context.run(execute, consumer, jobs, self._end_handler, self._invoke)
         self._logs.end_call()  # no handler runs if all jobs are unreadable
+        if self._was_stopped:
+            settlements = released(jobs)  # even a handler that has returned may not have finished
         parent.finish([settlement_row(one) for one in settlements])
         del settlements  # the traceback of a lost job's failure refers to this frame
 
     def _end_handler(self) -> None:
+        self._was_stopped = self._parent.must_stop
         # The wait counts towards the timeout, which therefore ends it if a log handler hangs.
         self._logs.end_call()
         self._parent.stop_timeout()

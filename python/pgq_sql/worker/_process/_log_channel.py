@@ -18,6 +18,7 @@ from contextlib import closing, suppress
 from typing import Any
 
 from ..._loggers import report_error
+from .._runtime._interruption import uninterrupted
 from ._channel import Channel
 
 INTERVAL = 0.05
@@ -84,7 +85,7 @@ class LogClient:
     def spool(self, *arguments: object) -> bool:
         """Leave the arguments for the parent's `emit`. Return False if there is no room."""
         data = pickle.dumps(arguments)
-        with self._lock:
+        with uninterrupted, self._lock:
             if self.spooled + len(data) > SPOOL_SIZE:
                 return False
             self.spooled += len(data)
@@ -94,7 +95,7 @@ class LogClient:
 
     def request(self, function: Callable[..., object] | None, *arguments: object) -> Any:
         """Let the parent empty the spool and call any function. Return None if it has ended."""
-        with self._lock, suppress(EOFError, OSError):
+        with uninterrupted, self._lock, suppress(EOFError, OSError):
             self._requests.send(number := next(self._numbers), function, arguments)
             # A signal handler's exception may have left an earlier result unread.
             while (answer := self._requests.receive())[0] != number:

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import math
 import time
+from contextlib import suppress
 
 from .._job._held_job import context_of
 from .._job._location import log_location
 from .._job._settlements import Settlement, from_exception, released
 from .._runners._call import HandlerCall, RunnerEvents
+from .._runtime._timings import Timings
 from ._group import CHECK_INTERVAL, EXIT_TIMEOUT, ProcessGroup
 from ._rows import to_row
 
-LOCATE_BEFORE = 0.3
-"""Seconds before a timeout at which to ask for the location, so that the kill need not wait."""
 START_CHECK_INTERVAL = 0.05
 """Seconds between checks whether a child has started a call of which a job is already lost."""
+REPEAT_AFTER = 2 / 3
+"""The fraction of the grace period after which a handler is interrupted a second time."""
 DUMP_TIMEOUT = 1.0
 """Seconds that a killed child gets to write its stack."""
 
@@ -23,33 +25,44 @@ DUMP_TIMEOUT = 1.0
 class RemoteCall:
     """Passes a call to a child, and relays messages until the call or the child has ended."""
 
-    def __init__(self, child: ProcessGroup, call: HandlerCall, events: RunnerEvents) -> None:
+    def __init__(
+        self, child: ProcessGroup, call: HandlerCall, events: RunnerEvents, timings: Timings
+    ) -> None:
         self._child, self._call, self._events = child, call, events
         self._jobs = {job.key: job for job in call.jobs}
         self._held = set(self._jobs)
         """The jobs that the child does not know to be lost."""
         self._knows_shutdown = False
-        self._began = time.monotonic()
-        self._asked_for = -math.inf
-        """The limit before which the child was last asked for its location."""
+        self._timings = timings
+        self.kill_at = math.inf
+        """The monotonic time at which the grace period of a cancelled call ends."""
         self._location = ""
         child.started.set(False)
         child.returned.set(False)
         call.has_returned = child.returned
 
     def run(self) -> list[Settlement]:
-        """Return one settlement for each job."""
+        """Return one settlement for each job. The child of a cancelled call has then ended."""
         child, call = self._child, self._call
         try:
             child.send("call", [to_row(job) for job in call.jobs], call.deadline - time.monotonic())
             while not child.killed:
                 self._report_shutdown()
-                timeout = min(self._report_lost_jobs(), self._ask_for_location(), CHECK_INTERVAL)
+                timeout = min(self._report_lost_jobs(), CHECK_INTERVAL)
+                if self.kill_at != math.inf:
+                    break
                 if (settlements := self._receive(timeout)) is not None:
                     return settlements
-            return self._after_kill()
         except EOFError:
-            return self._after_kill() if child.killed else self._after_crash()
+            if not child.killed:
+                return self._after_crash()
+        return self._end_child()
+
+    def cancel(self) -> None:
+        """Start to end the child, without waiting for it. Any thread can call this."""
+        self.kill_at = min(self.kill_at, time.monotonic() + self._timings.child_grace)
+        self._events.watchdog.wake_by(self.kill_at)
+        self._child.wake()
 
     def kill(self) -> None:
         """Kill the child, without waiting for it. Any thread can call this."""
@@ -70,8 +83,8 @@ class RemoteCall:
                 setattr(jobs[key]._state, name, value)
             case "waiting", blocks_loop:
                 self._events.waiting(self._call, blocks_loop)
-            case "location", key, location if key in jobs:
-                self._location = location
+            case "location", location:
+                self._location = self._location or location
             case "finished", rows:
                 return [Settlement(jobs[key], *rest) for key, *rest in rows]
         return None
@@ -81,7 +94,7 @@ class RemoteCall:
         lost = {key for key in self._held if self._jobs[key].lost}
         if lost == self._held:
             # The worker may have cancelled the call before it had an executor.
-            self.kill()
+            self.cancel()
         elif lost and not self._child.started:
             # The child would ignore the keys of a call that it has not read yet.
             return START_CHECK_INTERVAL
@@ -96,29 +109,28 @@ class RemoteCall:
             self._knows_shutdown, now = True, time.monotonic()
             self._child.notify("shutdown", shutdown.starts_at - now, shutdown.ends_at - now)
 
-    def _ask_for_location(self) -> float:
-        """Ask shortly before each time limit of the call. Return the seconds until then."""
-        now = time.monotonic()
-        # A lease comes close to its end only at `max_run_time`, or if renewals fail.
-        leases_end = max(job._claim.expires_at for job in self._call.jobs)
-        limits = [one for one in (self._call.deadline, leases_end) if one > self._asked_for]
-        limit = min(limits, default=math.inf)
-        # Before a very short limit, the handler first needs time to start.
-        ask_at = max(limit - LOCATE_BEFORE, (self._began + limit) / 2)
-        if now < ask_at:
-            return ask_at - now
-        self._asked_for, self._location = limit, ""
-        self._child.notify("locate")
-        return 0
-
-    def _after_kill(self) -> list[Settlement]:
-        call = self._call
-        self._events.returned(call)
-        if call.is_out_of_time:
-            self._child.close(DUMP_TIMEOUT)
-            log_location(call.jobs[0], self._location or self._child.last_location)
+    def _end_child(self) -> list[Settlement]:
+        """Interrupt the handler, and relay messages until the child has exited or is killed."""
+        child, call = self._child, self._call
         # The worker ignores these if it has already settled the jobs, as at a timeout.
-        return released(call.jobs)
+        settlements = released(call.jobs)
+        # A handler that goes on may begin another statement, which a kill would leave running.
+        repeat_at = time.monotonic() + self._timings.child_grace * REPEAT_AFTER
+        child.notify("interrupt")
+        child.send("exit")
+        with suppress(EOFError):
+            while not child.killed:
+                self._events.returned(call)  # the kill takes the place of any other deadline
+                if repeat_at <= time.monotonic():
+                    repeat_at = math.inf
+                    child.notify("interrupt")
+                timeout = min(repeat_at - time.monotonic(), CHECK_INTERVAL)
+                settlements = self._receive(timeout) or settlements
+        self._events.returned(call)
+        child.close(DUMP_TIMEOUT)
+        if call.is_out_of_time:
+            log_location(call.jobs[0], self._location or child.last_location)
+        return settlements
 
     def _after_crash(self) -> list[Settlement]:
         child, call = self._child, self._call

@@ -32,6 +32,9 @@ class Timings:
     A call costs the server far more than one further job in it."""
     cancel_grace: float = 1.0
     """The time for which a handler keeps its slot after its timeout, so that it can clean up."""
+    child_grace: float = 3.0
+    """The time from the interruption of a child's handler to the kill of the child. Together with
+    the default drain, it must stay below the 30 s that Kubernetes allows."""
     ended_check: float = 0.5
     """The delay of the renewal after a job's end is notified. A handler that has cancelled its own
     job or tree can finish in it."""
