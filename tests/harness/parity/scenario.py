@@ -19,7 +19,7 @@ from pgq_sql import AsyncRunningJob, Client
 MOMENT = timedelta(milliseconds=50)
 HOUR = timedelta(hours=1)
 TIMEOUT = timedelta(seconds=3)
-TIMED_OUT = "TimeoutError: *"
+TIMED_OUT = "pgq_sql.errors.HandlerTimeout: *"
 PATIENCE = 60
 """Seconds for which a scenario waits for something that the worker should do at once."""
 

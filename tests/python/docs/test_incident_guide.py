@@ -127,7 +127,7 @@ def test_jobs_keep_timing_out(client, conn, database, tmp_path):
     pgq(database, *resume)
     wait_until(lambda: [state for state, _ in states(conn)] == ["suspended"], PROGRAM_TIMEOUT)
     assert not is_reported()
-    assert "TimeoutError" in pgq(database, *suspended).out
+    assert "HandlerTimeout" in pgq(database, *suspended).out
 
     (tmp_path / "fixed").touch()
     pgq(database, *resume_jobs)

@@ -1,17 +1,17 @@
-"""At a timeout, the worker stops the handler as far as it can and settles the job at once."""
+"""At a timeout, the worker stops the handler as far as it can and fails the attempt."""
 
 import asyncio
 from contextlib import suppress
 
 import psycopg
+import pytest
 
-from pgq_sql import BatchConsumer, Consumer, DeadLetter
+from pgq_sql import BatchConsumer, Consumer, DeadLetter, HandlerTimeout
 from support.postgres.servers import wait_until
 from support.worker.handlers import (
     SECOND,
     WAIT_TIMEOUT,
     assert_stopped,
-    connect,
     every_runner,
     every_worker,
     hang,
@@ -29,7 +29,7 @@ from support.worker.handlers import (
 QUEUE_OPTIONS = {"max_attempts": 3}
 LIMIT = SECOND
 """Long enough for a second attempt to finish in time on a loaded machine."""
-TIMEOUT_ERROR = "TimeoutError: the handler timed out after 1 s"
+TIMEOUT_ERROR = "pgq_sql.errors.HandlerTimeout: the handler timed out after 1 s"
 
 
 async def hang_once(job):
@@ -58,11 +58,25 @@ def test_a_fast_handler_is_unaffected(mode, client):
     assert outcomes(mode.run(client, Consumer(do_nothing, timeout=60 * SECOND))) == {"acked": 20}
 
 
+@pytest.mark.parametrize("listed", [HandlerTimeout, TimeoutError])
 @every_worker
-def test_dead_letter_on_timeout_error(mode, client):
+def test_dead_letter_on_the_timeout(mode, client, listed):
     client.enqueue("q")
-    consumer = Consumer(hang, timeout=SECOND / 50, dead_letter_on=(TimeoutError,))
+    consumer = Consumer(hang, timeout=SECOND / 50, dead_letter_on=(listed,))
     assert outcomes(mode.run(client, consumer)) == {"dead": 1}
+
+
+def meet_a_slow_server_once(job):
+    if job.attempt == 1:
+        raise TimeoutError("timed out")
+
+
+@every_worker
+def test_the_timeout_of_a_socket_is_not_that_of_the_handler(mode, client):
+    client.enqueue("q")
+    options = {"timeout": 60 * SECOND, "dead_letter_on": (HandlerTimeout,)}
+    report = mode.run(client, Consumer(meet_a_slow_server_once, **options))
+    assert outcomes(report) == {"retried": 1, "acked": 1}
 
 
 async def hang_batch_once(batch):
@@ -88,9 +102,7 @@ async def hang_in_transaction(job):
             if job.attempt > 1:
                 return
             if job.payload == "idle":
-                errors = "select from pgq_sql.all_jobs where job_id = %s and last_error is not null"
-                with connect() as observer:
-                    await until(lambda: observer.execute(errors, [job.job_id]).rowcount)
+                await until(job.lost.is_set)
             await resolved(conn.execute("select pg_sleep(60)"))
     except (psycopg.OperationalError, asyncio.CancelledError) as error:
         note(-job.job_id, "aborted" if isinstance(error, psycopg.Error) else "cancelled")
@@ -118,11 +130,12 @@ async def ignore_the_timeout(job):
 
 @in_runners("threads", "loop")
 def test_a_handler_keeps_its_slot_if_it_cannot_be_abandoned(mode, client, conn):
-    jobs = [one.job_id for one in client.enqueue_many("q", [1, 2, 3])]
-    consumer = Consumer(ignore_the_timeout, timeout=LIMIT)
-    with mode.running(client, consumer, concurrency=2, prefetch=0, max_abandoned=0) as worker:
-        wait_until(lambda: worker.report.retried == 2, WAIT_TIMEOUT)
-        assert [notes(conn, job_id) for job_id in jobs] == [["started"], ["started"], []]
+    jobs = [one.job_id for one in client.enqueue_many("q", [1, 2])]
+    client.create_queue("other")  # a worker that can run no job at all would stop
+    handlers = {"q": Consumer(ignore_the_timeout, timeout=LIMIT, limit=1), "other": do_nothing}
+    with mode.running(client, handlers, concurrency=2, prefetch=0, max_abandoned=0) as worker:
+        wait_until(lambda: not worker.health().live and notes(conn, jobs[0]), WAIT_TIMEOUT)
+        assert [notes(conn, job_id) for job_id in jobs] == [["started"], []]
         for job_id in jobs:
             note(job_id, "go")
-        wait_until(lambda: worker.report.acked == 3, WAIT_TIMEOUT)
+        wait_until(lambda: worker.report.acked == 2, WAIT_TIMEOUT)

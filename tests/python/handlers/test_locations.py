@@ -13,7 +13,7 @@ from pgq_sql import BatchConsumer, Consumer
 from support.worker.handlers import SECOND, WAIT_TIMEOUT, every_worker, in_runners, outcomes
 from support.worker.modes import Mode
 
-TIMED_OUT = "TimeoutError: the handler timed out after 1 s"
+TIMED_OUT = "pgq_sql.errors.HandlerTimeout: the handler timed out after 1 s"
 
 
 def located(caplog):

@@ -77,7 +77,7 @@ def test_workers_on_one_loop_name_the_blocker_once(work, database, caplog):
     assert warning.startswith("job 1 in queue a: the event loop has been blocked")
     (error,) = logged(caplog, "unhealthy", logging.ERROR)
     assert "blocked by job 1" in error
-    assert "Cancel" not in error
+    assert "--processes" not in error
 
 
 @pytest.mark.slow
@@ -98,7 +98,7 @@ def test_a_victim_of_consecutive_blocks_is_not_blamed(work, monkeypatch, caplog)
         await asyncio.Event().wait()
 
     work({"a": Consumer(victim, timeout=timeout)}, jobs="a")
-    assert "Cancel" not in reports()[0]
+    assert "--processes" not in reports()[0]
 
 
 def test_a_blocker_that_times_out_is_not_a_victim(work, caplog):
@@ -106,7 +106,7 @@ def test_a_blocker_that_times_out_is_not_a_victim(work, caplog):
         block_until(caplog, "unhealthy", logging.ERROR)
 
     work({"a": Consumer(blocker, timeout=TIMEOUT)}, jobs="a")
-    assert logged(caplog, "Cancel the job", logging.ERROR)
+    assert logged(caplog, "consider --processes", logging.ERROR)
 
 
 def test_no_job_is_blamed_for_a_callback(work, caplog):

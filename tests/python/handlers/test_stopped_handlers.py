@@ -78,7 +78,7 @@ def test_a_timeout_whose_retry_never_arrives(mode, client, conn, proxied, proxy,
     assert outcomes(worker.report) == {"lost": 1}
     assert warnings_about(job_id, caplog) == [
         "lease lost before the job was settled",
-        "retry returned gone after TimeoutError: the handler timed out after 2 s",
+        "retry returned gone after pgq_sql.errors.HandlerTimeout: the handler timed out after 2 s",
     ]
 
 

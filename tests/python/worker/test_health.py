@@ -53,18 +53,17 @@ def test_replaces_handlers_up_to_the_bound(client, database, kind, caplog):
     work = Hang()
     work.go.clear()
     client.enqueue_many("q", ["hang", "fine"])
-    with running_worker(kind, database, work, timeout=TIMEOUT, concurrency=1, max_abandoned=1) as w:
+    with running_worker(kind, database, work, timeout=TIMEOUT, concurrency=2, max_abandoned=1) as w:
         try:
             w.wait(dead=1, acked=1)
-            assert w.worker.health() == Health(live=True, ready=True, abandoned=1)
-            client.enqueue_many("q", ["hang", "fine"])
+            replaced = Health(live=True, ready=True, abandoned=1)
+            wait_until(lambda: w.worker.health() == replaced, WAIT_TIMEOUT)
+            client.enqueue("q", "hang")
             wait_until(lambda: "1 are already abandoned" in caplog.text, WAIT_TIMEOUT)
             assert "--processes, which kills such a handler" in caplog.text
             assert not w.worker.health().live
-            assert w.report.acked == 1
         finally:
             work.go.set()
-        w.wait(acked=2)
         wait_until(lambda: w.worker.health() == Health(live=True, ready=True), WAIT_TIMEOUT)
 
 

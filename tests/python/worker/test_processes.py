@@ -160,7 +160,7 @@ def test_a_timeout_or_the_death_of_a_batch_is_no_crash(client, conn, consumer, p
 def test_a_timeout_ends_the_child_its_processes_and_its_statement(client, conn, caplog):
     handlers = {"q": Consumer(app.dispatch, timeout=SECOND)}
     assert run(client, ["hang", "hang_in_statement", "pid"], handlers).acked == 1
-    error = "TimeoutError: the handler timed out after 1 s"
+    error = "pgq_sql.errors.HandlerTimeout: the handler timed out after 1 s"
     assert column(conn, "error", "dead_jobs") == [error] * 2
     assert messages(caplog.records, logging.WARNING) == []
     wait_for_exit(effects(conn))

@@ -16,6 +16,7 @@ from psycopg.rows import tuple_row
 
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
+from ..._db._call_check import call_check
 from ..._db._caller_transaction import Current, Joinable, default_of, joined
 from ..._db._conninfo import (
     LateDsn,
@@ -206,7 +207,7 @@ class Database:
 
         One of the two databases may be sync and the other async. A caller's pool stays open.
         """
-        origin._require_open()
+        origin._require_usable()
         self._on_close = []
         if isinstance(self.conninfo, str) and isinstance(self.source, OwnConnections):
             origin._on_close.append(weakref.finalize(owner, self._close_now, self.source))
@@ -220,9 +221,11 @@ class Database:
         for callback in self._on_close:
             callback()
 
-    def _require_open(self) -> None:
+    def _require_usable(self) -> None:
         if self._closed:
             raise Closed("the client is closed", hint="Create a new client.")
+        if check := call_check.get():
+            check()
 
     # Connections
 
@@ -240,7 +243,7 @@ class Database:
 
     def borrow(self) -> AbstractContextManager[Connection[Any]]:
         """Borrow a connection. Its work is committed by the time the context exits."""
-        self._require_open()
+        self._require_usable()
         return self._connection()
 
     def _connection(self) -> AbstractContextManager[Connection[Any]]:
@@ -255,7 +258,7 @@ class Database:
 
         `pool_timeout` limits the wait for a caller's pool, which the handlers may have used up.
         """
-        self._require_open()
+        self._require_usable()
         if isinstance(self.source, PoolConnections):
             return self.source.connection(pool_timeout)
         if isinstance(self.source, HandlerConnections) and self.source.for_brief_calls:
@@ -302,7 +305,7 @@ class Database:
 
     def connect(self, dsn: str | None = None) -> OwnConnection:
         """Open an autocommit connection, to a listener's `dsn` if given. The caller closes it."""
-        self._require_open()
+        self._require_usable()
         listener = None if dsn is None else self._listeners.setdefault(dsn, ListenerDsn(dsn))
         return replace(self.connector, listener=listener).open_for_worker()
 
@@ -310,7 +313,7 @@ class Database:
 
     def query(self, template: str, /, **values: object) -> list[Row]:
         """Run a query as a call without `conn`. `{schema}` stands for the quoted schema name."""
-        self._require_open()
+        self._require_usable()
         text = self.statements.fill(template)
         try:
             with translated():
@@ -357,7 +360,7 @@ class Database:
             raise
 
     def _given_or_default(self, conn: Joinable | None) -> Joinable | None:
-        self._require_open()
+        self._require_usable()
         return self.default_connection() if conn is None else conn
 
     def _rows(self, conn: Joinable | None, text: bytes, values: Values) -> list[Row]:

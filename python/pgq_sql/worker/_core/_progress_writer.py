@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from contextvars import Context
 from functools import partial
 from typing import NamedTuple
 
@@ -39,6 +40,11 @@ class Unwritten(NamedTuple):
     reported_at: float
 
 
+def _is_gone(job: HeldJob) -> bool:
+    """A timeout also sets `lost`, but the job keeps its lease until its settlement is sent."""
+    return bool(job.lost) and not (job._state.timed_out and job._claim.is_believed_held)
+
+
 class ProgressWriter:
     """A `ProgressSink` with a thread that exists only while there is progress to write."""
 
@@ -56,7 +62,8 @@ class ProgressWriter:
         with self._lock:
             self._unwritten[job.key] = Unwritten(job, text, time.monotonic())
             if not self._running:
-                new_thread(self._run, "pgq-progress", self._failed).start()
+                # The thread serves every job, so it must not inherit this handler's `call_check`.
+                new_thread(partial(Context().run, self._run), "pgq-progress", self._failed).start()
                 self._running = True
 
     def defer(self, job: HeldJob, deferred: bool) -> None:
@@ -96,9 +103,9 @@ class ProgressWriter:
     def _due(self) -> list[Unwritten]:
         with self._lock:
             entries = list(self._unwritten.values())
-        self._forget([one for one in entries if one.job.lost])
+        self._forget([one for one in entries if _is_gone(one.job)])
         # A handler's own ack has locked or deleted the row.
-        entries = [one for one in entries if not (one.job.lost or one.job._claim.may_be_acked)]
+        entries = [one for one in entries if not (_is_gone(one.job) or one.job._claim.may_be_acked)]
         return [one for one in entries if one.job.key not in self._deferred]
 
     def _write(

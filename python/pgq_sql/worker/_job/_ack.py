@@ -16,6 +16,7 @@ from ...errors import InvalidState, LeaseLost
 from ._children import acked_for_rerun
 from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
+from ._out_of_time import out_of_time
 from ._outcomes import JobWaiting
 from ._results import ACKED_WITHOUT_RESULT, encode_given, log_dropped_result
 from ._sync_and_async import resolved
@@ -59,6 +60,8 @@ async def ack_in(
     is_borrowed: bool = False,
 ) -> None:
     """Ack the jobs in the transaction of `conn`, or raise LeaseLost so that it rolls back."""
+    if jobs[0]._state.is_out_of_time:
+        raise out_of_time(jobs[0])  # the database would accept the ack while the retry is withheld
     call = partial(database.call_own if is_borrowed else database.call, conn)
     try:
         await _send_acks(jobs, call, result)

@@ -9,6 +9,7 @@ from typing import Any
 from ..._db._waiting_borrowers import Borrower
 from ...client._internal import database_of, with_database
 from ._held_job import HeldJob, context_of, lease_lost, set_shared_state
+from ._out_of_time import stop_if_out_of_time
 
 MAX_WAIT = 30.0
 """Seconds without a returned connection after which a handler stops waiting."""
@@ -19,6 +20,7 @@ a timeout during a transaction closes that connection, which may be the last one
 
 def borrower_for(jobs: Sequence[HeldJob]) -> Borrower:
     """The wait ends with `job.lost`, which a cancel, a timeout and the end of the drain set."""
+    stop_if_out_of_time(jobs)
 
     def require_running() -> None:
         for job in jobs:

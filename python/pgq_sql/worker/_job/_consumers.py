@@ -30,10 +30,14 @@ class ConsumerOptions:
     limit: int | None = None
     """The maximum number of concurrent calls for each queue, in this worker and its children."""
     timeout: timedelta | None = None
-    """The time limit for one handler call, after which the job is retried.
+    """The time limit for one handler call, after which the attempt fails with HandlerTimeout.
 
-    A coroutine is cancelled and a child process is stopped. A thread cannot be interrupted:
-    `job.lost` is set, and a second later it stops counting against `limit` and `concurrency`.
+    The worker sets `job.lost`, and cancels a coroutine or stops a child process. In a thread, each
+    further database call of a job, task or client raises LeaseLost, as does `set_progress`. A
+    second later, the thread stops counting against `limit` and `concurrency`.
+
+    The job stays running until the handler has ended, for at most ten times the timeout. That wait
+    also ends with the worker's drain, and shortly before the job's `max_run_time`.
     """
     dead_letter_on: tuple[type[BaseException], ...] = ()
     """Exception types that dead-letter the job instead of retrying it."""

@@ -14,6 +14,7 @@ from contextvars import copy_context
 from functools import partial
 from typing import Any
 
+from ..._db._call_check import call_check
 from ...client._waiting import seen_ends
 from ...models import Unreadable
 from ._children import may_decide_rerun
@@ -21,6 +22,7 @@ from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
 from ._jobs import RunningJob, batch_of, waits_of
 from ._location import note_task, note_thread
+from ._out_of_time import check_client_call
 from ._outcome_log import log_failures
 from ._settlements import (
     Settlement,
@@ -118,6 +120,7 @@ def _handler_call(
     """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
+    call_check.set(partial(check_client_call, jobs))
     seen_ends.set(None if isinstance(consumer, BatchConsumer) else jobs[0]._state.ended_jobs)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
     return partial(run, consumer, jobs), work

@@ -163,6 +163,8 @@ class HandlerState:
     """Whether the handler's last attempt to get a connection through the job has failed."""
     timed_out: bool = False
     """Whether the handler has exceeded its `timeout`. The worker sets this before `job.lost`."""
+    is_out_of_time: bool = False
+    """Like `timed_out`, but also set at `max_run_time`. It is never set in a child process."""
     loop: Callable[[], Any] | None = None
     """A weak reference to the event loop that the handler needs, for warnings about it."""
     runs_in: tuple[int, Callable[[], Any] | None] | None = None

@@ -69,7 +69,8 @@ class RunningJob(HeldJob):
 
         The worker stores the latest value within about half a second, and before it settles the
         job. A rollback of `transaction` does not undo it. Returns False, and stores nothing, if
-        `lost` is set or the handler has acked the job. Raises InvalidJson or PayloadTooLarge.
+        `lost` is set or the handler has acked the job. Raises InvalidJson or PayloadTooLarge, and
+        LeaseLost in a thread that has timed out.
 
         Above READ COMMITTED, the value is stored only after `transaction` ends, and storing it
         during your own transaction makes `ack` fail to serialize. A crash can lose the last value.

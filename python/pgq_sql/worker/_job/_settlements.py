@@ -12,6 +12,7 @@ from typing import Literal, TypeAlias
 
 from ..._db._json import NULL, dumps
 from ..._db._statements import JsonText
+from ...errors import HandlerTimeout
 from ...models import Unreadable
 from ._claim import END, HELD, SETTLING, Event
 from ._consumers import AnyConsumer, BatchConsumer
@@ -144,7 +145,7 @@ def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
     """Return the settlement for a handler that exceeded its timeout."""
     timeout = consumer._for_job(job).timeout
     assert timeout is not None
-    error = TimeoutError(f"the handler timed out after {timeout.total_seconds():g} s")
+    error = HandlerTimeout(f"the handler timed out after {timeout.total_seconds():g} s")
     return _classify_safely(consumer, job, error)
 
 

@@ -53,8 +53,6 @@ class HandlerCall:
     """The thread, task or `RemoteCall` that runs the handler. Only the runner uses this."""
     cancelled: bool = False
     """Whether the runner has cancelled the task."""
-    after_exit: Sequence[Settlement] = ()
-    """The settlements that wait for the child's exit, so that no retry can run beside it."""
     paused_groups: frozenset[str | None] = frozenset()
     """The groups whose jobs must not start, because a handler has paused them since the claim."""
 

@@ -37,7 +37,7 @@ class ThreadRunner:
         """Do nothing: the handlers share that state with the worker."""
 
     def cancel(self, call: HandlerCall) -> None:
-        """Do nothing: a thread cannot be interrupted, but the handler can check `job.lost`."""
+        """Do nothing: a thread cannot be interrupted safely; see `_out_of_time`."""
 
     def replace(self, call: HandlerCall) -> bool:
         if (thread := call.executor) is None:
