@@ -425,7 +425,7 @@ set local pgq_install.added_functions = '{
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
-"_is_queue_pattern(text)", "_is_read_committed()",
+"_is_queue_pattern(text)", "_is_read_committed()", "_is_refunded(bigint,bigint)",
 "_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
 "_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
 "_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
@@ -482,12 +482,12 @@ set local pgq_install.added_functions = '{
 "_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
 "_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
 "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
-"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
-"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
-"_mean_failed_seconds(task_minute)", "_member_jobs(bigint[])", "_misfire_window(text,interval)",
-"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
-"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
-"_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
+"_max_tested_buckets()", "_may_be_suspect(text)",
+"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
+"_member_jobs(bigint[])", "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
+"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
@@ -1407,8 +1407,9 @@ comment on column crash_count.crashes is 'Number of crashes in a row, including 
 
 -- stopping_lease: the leases that announce_stop or report_outage has exempted.
 --
--- Their expiry is no crash. A row applies until the job gets another token, so settling a job need
--- not touch this table. Rows are never updated, and exist only after a stop or an outage.
+-- Their expiry is no crash, and after a stop it uses no attempt; see _is_refunded. A row applies
+-- until the job gets another token, so settling a job need not touch this table. Rows are never
+-- updated, and exist only after a stop or an outage.
 create table stopping_lease (
   job_id bigint not null,
   token bigint not null,
@@ -1417,10 +1418,11 @@ create table stopping_lease (
 
 comment on table stopping_lease is 'Leases that announce_stop or report_outage has exempted.';
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
-comment on column stopping_lease.token is 'The token of the lease.';
+comment on column stopping_lease.token is 'The token of the lease, negated for an outage.';
 
 -- stopped_attempt: the entries of job_error whose leases expired in a stop or an outage.
 --
+-- A stop adds an entry only beyond _max_refunded_stops.
 -- _slowly_failing_jobs disregards them. Ending a job does not delete its rows:
 -- _sweep_stopped_attempts does that later.
 create table stopped_attempt (
@@ -5458,6 +5460,7 @@ begin
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
+    '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
     '_jobs_to_import()',
@@ -5476,6 +5479,7 @@ begin
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
     '_max_maintenance_pause()',
+    '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
     '_member_jobs(bigint[])',
     '_missing_schedules(timestamp with time zone)',
@@ -6177,7 +6181,7 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
+  select j.expires_at, j.lease_until, j.token, j.attempt, j.max_attempts, j.settings, j.linked,
     -- A signal, or the end of a group's pause, can make a job due earlier.
     case when j.run_at >= j.expires_at and j.run_at < 'infinity'
       then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
@@ -6190,7 +6194,7 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))
-      and _max_crashes_error(job_id) is null;
+      and _max_crashes_error(job_id) is null or _is_refunded(job_id, subject.token);
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;
@@ -6214,11 +6218,12 @@ return substring(restore_data ->> 'failed_job_id' from '^[0-9]{1,18}$')::bigint;
 comment on function _cancelled_by is 'Private: returns the child or dependency whose failure cancelled a job, or null. The argument is the column of done_job.';
 
 -- _carry_crash_count: passes the count of crashes that applies to a job's lease on to its next
--- token, and likewise a call of announce_stop, which keeps that count from rising.
+-- token.
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  A claim calls it when it uses up a token itself, which must not restart the count.
+-- Notes:  A token that is used up without an attempt, by a claim itself or by an announced stop,
+--         must not restart the count.
 create or replace function _carry_crash_count(job_id bigint, token bigint)
 returns void
 language plpgsql
@@ -6236,13 +6241,10 @@ begin
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
   on conflict do nothing;
-  insert into stopping_lease (job_id, token)
-  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
-  on conflict do nothing;
 end
 $$;
 
-comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token, and likewise a call of announce_stop, which keeps that count from rising.';
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
@@ -6653,6 +6655,35 @@ return '"predecessor"'::jsonb;
 
 comment on function _predecessor_mark is 'Private: returns the link.result of the link from a successor to its predecessor.';
 
+-- _is_refunded: returns whether the expiry of this lease uses no attempt, because of announce_stop.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The stops are counted by token, so one whose lease _lock_limit_usage has revoked counts
+--         twice. A lease that reaches max_run_time is refunded too: one that was granted until its
+--         deadline expires there even if its consumer was killed long before.
+create or replace function _is_refunded(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return (
+    select count(*) filter (where s.token = token) = 1 and count(*) <= _max_refunded_stops()
+    from stopping_lease s
+    where s.job_id = job_id and s.token between greatest(token - _max_refunded_stops(), 1) and token
+  );
+end
+$$;
+
+comment on function _is_refunded is 'Private: returns whether the expiry of this lease uses no attempt, because of announce_stop.';
+
 -- _is_stop_announced: returns whether announce_stop or report_outage has exempted this lease.
 --
 -- Locks:  none.
@@ -6669,7 +6700,8 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+  return exists (
+    select from stopping_lease s where s.job_id = job_id and s.token in (token, -token));
 end
 $$;
 
@@ -6886,6 +6918,20 @@ end
 $$;
 
 comment on function _max_crashes_error is 'Private: returns the error of a job whose expired lease reaches the max_crashes of its queue, and otherwise null.';
+
+-- _max_refunded_stops: returns how many stops in a row can interrupt a job without using attempts.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job can cause its worker's stops, as when a memory monitor sends SIGTERM. Without this
+--         limit, such a job would never end.
+create or replace function _max_refunded_stops()
+returns integer
+language sql
+immutable
+return 20;
+
+comment on function _max_refunded_stops is 'Private: returns how many stops in a row can interrupt a job without using attempts.';
 
 -- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
 --
@@ -7429,6 +7475,7 @@ comment on function _sweep_stopped_attempts is 'Private: checks the first n rows
 -- Locks:  the rows that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  A row outlasts its lease until the job's next claim, because _retry_findings reads it.
+--         It stays while further stops follow in a row, because _is_refunded counts them.
 --         Rows behind n that still apply wait until those jobs have run again.
 create or replace function _sweep_stopping_leases(n integer)
 returns boolean
@@ -7451,7 +7498,13 @@ begin
     select e.ctid
     from stopping_lease e
     where e.ctid = any (examined)
-      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+      and not exists (
+        select from job j
+        where j.id = e.job_id
+          and (j.token = abs(e.token)
+            or e.token between j.token - _max_refunded_stops() and j.token
+              and _is_stop_announced(j.id, j.token - (j.lease_until is not null)::integer))
+        offset 0)
     for update skip locked));
   return found and cardinality(examined) = n;
 end
@@ -23176,12 +23229,16 @@ end
 $$;
 
 comment on function announce_stop is $comment$
-Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+Records that the consumer of these leases has begun to stop, so that a kill uses no attempt.
 
 Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
-later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
-attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
-consumer stops because it is unhealthy, since one of its jobs may be the cause.
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, the job is
+released, even on its last attempt or at its `max_run_time`. The expiry records no error, does not
+count towards `max_crashes`, and does not make the job a suspect.
+
+Do not call it if the consumer stops because it is unhealthy, since one of its jobs may be the
+cause. So that such a job still ends, an expiry uses an attempt if the job's previous 20 leases were
+announced too. In a queue with `max_running` or `rate_limit`, 10 leases can suffice.
 
 Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
 
@@ -23747,7 +23804,8 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     select * into subject from job j where j.id = lease.id and j.token >= lease.token
     for no key update;
-    continue when not found;
+    -- A refunded lease has added no crash, so the job's count is that of earlier leases.
+    continue when not found or _is_refunded(lease.id, lease.token);
 
     select * into crash
     from crash_count c
@@ -23755,10 +23813,10 @@ begin
       and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
     if found then
       perform _undo_crash(crash);
-      insert into stopping_lease values (crash.job_id, crash.token) on conflict do nothing;
+      insert into stopping_lease values (crash.job_id, -crash.token) on conflict do nothing;
     elsif subject.lease_until <= _now() then
       -- The lease has not been recovered yet.
-      insert into stopping_lease values (subject.id, subject.token) on conflict do nothing;
+      insert into stopping_lease values (subject.id, -subject.token) on conflict do nothing;
     end if;
   end loop;
 end
@@ -33452,12 +33510,16 @@ declare
   failed_at timestamptz;
   waits record;
 begin
-  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+  select j.attempt, j.token, j.last_error, j.run_at, j.lease_until, j.max_attempts, j.settings,
     _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
-  if subject.lease_until is not null then
+  if subject.lease_until is not null and _is_refunded(job_id, subject.token) then
+    -- The next sweep releases the job, so only its earlier runs can have failed.
+    return case when _failed_runs(job_id, subject.attempt - 1, subject.last_error) > 0
+      then 'retrying' end;
+  elsif subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))
@@ -41993,8 +42055,9 @@ comment on function _jobs_checked_past_head is 'Private: how many jobs from a la
 --
 -- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, and otherwise
---         `retryable`. A `late` job has no lease, and was committed after the head had passed it.
+-- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, unless
+--         _is_refunded holds, and otherwise `retryable`.
+--         A `late` job has no lease, and was committed after the head had passed it.
 --         Between the bounds, it locks up to n expired leases and n_late late jobs. If the search
 --         stops before the head, `stopped_at` and `stopped_id` are the last position that it read.
 create or replace function _lock_recoverable_jobs(
@@ -42040,7 +42103,7 @@ begin
       select locked.*
       from candidates seen
       cross join lateral (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
         from job j
         where j.id = seen.id
           -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
@@ -42054,7 +42117,7 @@ begin
       limit kind.max_jobs
     ) of_kind
   ), past_head as (
-    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
     from job j
     where j.id = any (_expired_leases_past_head(
         _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
@@ -42066,6 +42129,7 @@ begin
       l.attempt >= coalesce(
         l.max_attempts,
         (select q.max_attempts from queue q where q.version = l.settings))
+        and not _is_refunded(l.id, l.token)
       -- No max_crashes is low enough for an earlier attempt.
       or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
       as last_attempt
@@ -42752,8 +42816,8 @@ comment on function _repair_job_links is 'Private: removes stale links and repai
 -- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
 --         The caller has locked the jobs.
 -- Raises: nothing.
--- Notes:  failed has the ids of all expired leases in ascending order, and errors has their errors.
---         An expired lease uses its attempt, so `attempt` stays as it is.
+-- Notes:  failed has the ids of the expired leases that use their attempts, in ascending order, and
+--         errors has their errors. The other retryable jobs are changed as by release_many.
 create or replace function _requeue_swept_jobs(
   lane_id bigint,
   retryable bigint[],
@@ -42774,7 +42838,9 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
   crashed bigint[];
   stopped bigint[];
 begin
@@ -42787,6 +42853,7 @@ begin
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
     perform _record_stopped_attempts(stopped);
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -42800,14 +42867,21 @@ begin
         _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
         coalesce(j.retry_jitter, q.retry_jitter))
       from queue q where q.version = j.settings) else '0' end,
+    attempt = j.attempt - (j.id = any (refunded))::integer,
     lease_until = null,
     worker = null,
     turn = case
-      when j.turn is null then null
+      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
+      when j.turn is null then case
+        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
+        then _turn_queued() end
       -- A job keeps its group's slot between attempts.
       when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
       -- The tail can now pass a late job's position, and the search for queued jobs starts there.
       else _turn_unparked() end,
+    children = case
+      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
+      else j.children end,
     -- A job keeps its position if it has a group or becomes unparked.
     resume_at = case when j.group_key is not null
         or j.turn <> _turn_holds_slot() and j.lease_until is null
@@ -42815,7 +42889,7 @@ begin
     -- Jobs of its group may be parked behind it.
     awaited = j.awaited or j.turn is not null,
     -- width_bucket finds the id in the sorted array by binary search.
-    last_error = case when j.lease_until is null then j.last_error
+    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
       else errors[width_bucket(j.id, failed)] end
   where j.id = any (retryable || late);
 end
@@ -43165,6 +43239,7 @@ declare
   recovery_cursor mark;
   horizon timestamptz;
   locked record;
+  refunded bigint[];
   failed bigint[];
   errors text[];
   cancelled bigint[];
@@ -43201,9 +43276,14 @@ begin
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
-  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  -- An expired lease is a failed attempt, unless its consumer has announced its stop.
+  -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
-    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    refunded := array(
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+    failed := array(
+      select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
+      order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
     cancelled := _cancel_superseded(failed, errors);
@@ -43223,12 +43303,16 @@ begin
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
+  if refunded <> '{}' then
+    -- As in release_many, this follows the refund, because it reads the number of attempts.
+    recovered := recovered - cardinality(_cancel_superseded(refunded, null));
+  end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed || refunded), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
@@ -49237,8 +49321,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
-  -- the count of crashes pass to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start, the
+  -- count of crashes and an exemption from it pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -49253,6 +49337,16 @@ begin
     returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
+  ), still_exempt as (
+    insert into stopping_lease (job_id, token)
+    select v.id, case when s.token > 0 then v.token else -v.token end
+    from revoked v
+    cross join lateral (
+      select e.token from stopping_lease e
+      where e.job_id = v.id and e.token in (v.token - 1, 1 - v.token)
+      offset 0
+    ) s
+    on conflict do nothing
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at

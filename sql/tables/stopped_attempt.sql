@@ -1,5 +1,6 @@
 -- stopped_attempt: the entries of job_error whose leases expired in a stop or an outage.
 --
+-- A stop adds an entry only beyond _max_refunded_stops.
 -- _slowly_failing_jobs disregards them. Ending a job does not delete its rows:
 -- _sweep_stopped_attempts does that later.
 create table stopped_attempt (

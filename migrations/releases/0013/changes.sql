@@ -699,6 +699,41 @@ begin
 end
 $$;
 
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.token, j.attempt, j.max_attempts, j.settings, j.linked,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null or _is_refunded(job_id, subject.token);
+  elsif subject.linked then
+    return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
+  end if;
+  return subject.is_due_too_late is not true;
+end
+$$;
+
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -903,6 +938,28 @@ end
 $$;
 
 comment on function _cancelled_for is 'Private: returns the jobs that on_dead has cancelled while they waited directly for one of the given jobs, in id order.';
+
+create or replace function _carry_crash_count(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select job_id, token, c.crashed_at, c.attempt, c.crashes
+  from crash_count c
+  where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+end
+$$;
+
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
 
 create or replace function _cause_has_returned(job_id bigint)
 returns boolean
@@ -4682,6 +4739,45 @@ return not child and result is not distinct from _predecessor_mark();
 
 comment on function _is_predecessor_link is 'Private: returns whether a row of link leads from a successor to its predecessor.';
 
+create or replace function _is_refunded(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return (
+    select count(*) filter (where s.token = token) = 1 and count(*) <= _max_refunded_stops()
+    from stopping_lease s
+    where s.job_id = job_id and s.token between greatest(token - _max_refunded_stops(), 1) and token
+  );
+end
+$$;
+
+comment on function _is_refunded is 'Private: returns whether the expiry of this lease uses no attempt, because of announce_stop.';
+
+create or replace function _is_stop_announced(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (
+    select from stopping_lease s where s.job_id = job_id and s.token in (token, -token));
+end
+$$;
+
 comment on function _is_stop_announced is 'Private: returns whether announce_stop or report_outage has exempted this lease.';
 
 comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
@@ -5130,6 +5226,106 @@ $$;
 
 comment on function _link_predecessor is 'Private: links the job of a request to the live job whose dedup key it has taken.';
 
+create or replace function _lock_limit_usage(target queue)
+returns throttle
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  state throttle;
+begin
+  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
+    return null;
+  end if;
+  clock := _now();
+  select * into state
+  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  -- A queue has no throttle row after a limit is set, so its jobs are scanned once. The scan misses
+  -- a claim that began before the limit and is still uncommitted.
+  if not found then
+    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
+    into state.job_ids, state.tokens
+    from (
+      select distinct l.id
+      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
+    ) lane
+    cross join lateral (
+      select r.id, r.token
+      from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and r.run_at <= clock
+        and r.lease_until is not null
+    ) j;
+    -- The claim may lease nothing, and the next one must not scan the backlog again.
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    values (target.id, state.job_ids, state.tokens, '{}', '{}')
+    returning seq into state.seq;
+  end if;
+
+  -- A job with an expired lease gets a new token before its capacity is reused, so that no
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start, the
+  -- count of crashes and an exemption from it pass to the new token.
+  -- test point: limit usage read
+  with revoked as (
+    update job j
+    set token = j.token + 1
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.id = any (state.job_ids)
+        and x.lease_until <= clock
+        and x.token = state.tokens[array_position(state.job_ids, x.id)]
+      for update skip locked))
+    returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
+      select _record_start(j.id, j.token, s.started_at)
+      from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
+  ), still_exempt as (
+    insert into stopping_lease (job_id, token)
+    select v.id, case when s.token > 0 then v.token else -v.token end
+    from revoked v
+    cross join lateral (
+      select e.token from stopping_lease e
+      where e.job_id = v.id and e.token in (v.token - 1, 1 - v.token)
+      offset 0
+    ) s
+    on conflict do nothing
+  )
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
+  from revoked v
+  cross join lateral (
+    select * from run_limit l where l.job_id = v.id and l.token = v.token - 1 offset 0
+  ) d
+  on conflict do nothing;
+  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
+  into state.job_ids, state.tokens
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j
+    where j.id = r.id and j.token = r.token and j.lease_until is not null
+    offset 0
+  ) running;
+
+  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
+  into state.counted_until, state.counted
+  from (
+    select c.until, sum(c.n)::integer as n
+    from unnest(state.counted_until, state.counted) c (until, n)
+    where c.until > clock
+    group by c.until
+  ) s;
+  state.queue_id := target.id;
+  return state;
+end
+$$;
+
 create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)
 returns void
 language plpgsql
@@ -5196,7 +5392,7 @@ begin
       select locked.*
       from candidates seen
       cross join lateral (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
         from job j
         where j.id = seen.id
           -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
@@ -5210,7 +5406,7 @@ begin
       limit kind.max_jobs
     ) of_kind
   ), past_head as (
-    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
     from job j
     where j.id = any (_expired_leases_past_head(
         _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
@@ -5222,6 +5418,7 @@ begin
       l.attempt >= coalesce(
         l.max_attempts,
         (select q.max_attempts from queue q where q.version = l.settings))
+        and not _is_refunded(l.id, l.token)
       -- No max_crashes is low enough for an earlier attempt.
       or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
       as last_attempt
@@ -5389,6 +5586,14 @@ immutable
 return 1::double precision;
 
 comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
+
+create or replace function _max_refunded_stops()
+returns integer
+language sql
+immutable
+return 20;
+
+comment on function _max_refunded_stops is 'Private: returns how many stops in a row can interrupt a job without using attempts.';
 
 create or replace function _max_retry_delay(
   own_delay interval,
@@ -5917,6 +6122,7 @@ begin
     '_is_open_to_public()',
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
+    '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
     '_jobs_to_import()',
@@ -5935,6 +6141,7 @@ begin
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
     '_max_maintenance_pause()',
+    '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
     '_member_jobs(bigint[])',
     '_missing_schedules(timestamp with time zone)',
@@ -7603,7 +7810,9 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
   crashed bigint[];
   stopped bigint[];
 begin
@@ -7616,6 +7825,7 @@ begin
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
     perform _record_stopped_attempts(stopped);
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -7629,14 +7839,21 @@ begin
         _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
         coalesce(j.retry_jitter, q.retry_jitter))
       from queue q where q.version = j.settings) else '0' end,
+    attempt = j.attempt - (j.id = any (refunded))::integer,
     lease_until = null,
     worker = null,
     turn = case
-      when j.turn is null then null
+      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
+      when j.turn is null then case
+        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
+        then _turn_queued() end
       -- A job keeps its group's slot between attempts.
       when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
       -- The tail can now pass a late job's position, and the search for queued jobs starts there.
       else _turn_unparked() end,
+    children = case
+      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
+      else j.children end,
     -- A job keeps its position if it has a group or becomes unparked.
     resume_at = case when j.group_key is not null
         or j.turn <> _turn_holds_slot() and j.lease_until is null
@@ -7644,7 +7861,7 @@ begin
     -- Jobs of its group may be parked behind it.
     awaited = j.awaited or j.turn is not null,
     -- width_bucket finds the id in the sorted array by binary search.
-    last_error = case when j.lease_until is null then j.last_error
+    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
       else errors[width_bucket(j.id, failed)] end
   where j.id = any (retryable || late);
 end
@@ -9806,6 +10023,58 @@ as $$
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
+create or replace function _substate(job_id bigint, clock timestamptz)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+  failed_at timestamptz;
+  waits record;
+begin
+  select j.attempt, j.token, j.last_error, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
+    exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
+  into subject
+  from job j where j.id = job_id;
+  if subject.lease_until is not null and _is_refunded(job_id, subject.token) then
+    -- The next sweep releases the job, so only its earlier runs can have failed.
+    return case when _failed_runs(job_id, subject.attempt - 1, subject.last_error) > 0
+      then 'retrying' end;
+  elsif subject.lease_until is not null then
+    -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
+    return case when subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
+  elsif subject.has_steps then
+    if subject.has_failed then
+      select e.failed_at into failed_at
+      from job_error e where e.job_id = job_id order by e.number desc limit 1;
+    end if;
+    select
+      bool_or(failed_at is null or w.created_at > failed_at
+        or _is_due_by_wait(subject.run_at, w.created_at, w.deadline)
+          and (w.deadline <= failed_at) is not true) as entered,
+      bool_and(w.sleep) filter (where (w.deadline <= clock) is not true) as only_sleeps
+    into waits
+    from _open_waits(job_id) w
+    where not w.abandoned;
+    if waits.entered then
+      return case when subject.run_at > clock then
+        case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
+    end if;
+  end if;
+  return case when subject.has_failed then 'retrying' end;
+end
+$$;
+
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -10056,6 +10325,7 @@ declare
   recovery_cursor mark;
   horizon timestamptz;
   locked record;
+  refunded bigint[];
   failed bigint[];
   errors text[];
   cancelled bigint[];
@@ -10092,9 +10362,14 @@ begin
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
-  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  -- An expired lease is a failed attempt, unless its consumer has announced its stop.
+  -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
-    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    refunded := array(
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+    failed := array(
+      select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
+      order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
     cancelled := _cancel_superseded(failed, errors);
@@ -10114,12 +10389,16 @@ begin
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
+  if refunded <> '{}' then
+    -- As in release_many, this follows the refund, because it reads the number of attempts.
+    recovered := recovered - cardinality(_cancel_superseded(refunded, null));
+  end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed || refunded), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
@@ -10182,6 +10461,39 @@ begin
   if recovered + late > 0 then
     perform _notify_if_idle(queue_id);
   end if;
+end
+$$;
+
+create or replace function _sweep_stopping_leases(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopping_lease s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopping_lease s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopping_lease e
+    where e.ctid = any (examined)
+      and not exists (
+        select from job j
+        where j.id = e.job_id
+          and (j.token = abs(e.token)
+            or e.token between j.token - _max_refunded_stops() and j.token
+              and _is_stop_announced(j.id, j.token - (j.lease_until is not null)::integer))
+        offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
 end
 $$;
 
@@ -11132,6 +11444,31 @@ begin
   return announced;
 end
 $$;
+
+comment on function announce_stop is $comment$
+Records that the consumer of these leases has begun to stop, so that a kill uses no attempt.
+
+Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, the job is
+released, even on its last attempt or at its `max_run_time`. The expiry records no error, does not
+count towards `max_crashes`, and does not make the job a suspect.
+
+Do not call it if the consumer stops because it is unhealthy, since one of its jobs may be the
+cause. So that such a job still ends, an expiry uses an attempt if the job's previous 20 leases were
+announced too. In a queue with `max_running` or `rate_limit`, 10 leases can suffice.
+
+Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.announce_stop(job_ids => '{1}', tokens => '{1}');
+  -- 1
+$comment$;
 
 create or replace function begin_step(job_id bigint, token bigint)
 returns text
@@ -13967,7 +14304,8 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     select * into subject from job j where j.id = lease.id and j.token >= lease.token
     for no key update;
-    continue when not found;
+    -- A refunded lease has added no crash, so the job's count is that of earlier leases.
+    continue when not found or _is_refunded(lease.id, lease.token);
 
     select * into crash
     from crash_count c
@@ -13975,10 +14313,10 @@ begin
       and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
     if found then
       perform _undo_crash(crash);
-      insert into stopping_lease values (crash.job_id, crash.token) on conflict do nothing;
+      insert into stopping_lease values (crash.job_id, -crash.token) on conflict do nothing;
     elsif subject.lease_until <= _now() then
       -- The lease has not been recovered yet.
-      insert into stopping_lease values (subject.id, subject.token) on conflict do nothing;
+      insert into stopping_lease values (subject.id, -subject.token) on conflict do nothing;
     end if;
   end loop;
 end
@@ -15789,6 +16127,8 @@ comment on column mark.lane_id is
 
 comment on column queues.retry_max_delay is
   'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
+
+comment on column stopping_lease.token is 'The token of the lease, negated for an outage.';
 
 comment on function _choose_for_round is null;
 

@@ -50,8 +50,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
-  -- the count of crashes pass to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start, the
+  -- count of crashes and an exemption from it pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -66,6 +66,16 @@ begin
     returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
+  ), still_exempt as (
+    insert into stopping_lease (job_id, token)
+    select v.id, case when s.token > 0 then v.token else -v.token end
+    from revoked v
+    cross join lateral (
+      select e.token from stopping_lease e
+      where e.job_id = v.id and e.token in (v.token - 1, 1 - v.token)
+      offset 0
+    ) s
+    on conflict do nothing
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at

@@ -19,7 +19,7 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
+  select j.expires_at, j.lease_until, j.token, j.attempt, j.max_attempts, j.settings, j.linked,
     -- A signal, or the end of a group's pause, can make a job due earlier.
     case when j.run_at >= j.expires_at and j.run_at < 'infinity'
       then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
@@ -32,7 +32,7 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))
-      and _max_crashes_error(job_id) is null;
+      and _max_crashes_error(job_id) is null or _is_refunded(job_id, subject.token);
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;

@@ -1,9 +1,10 @@
 -- _carry_crash_count: passes the count of crashes that applies to a job's lease on to its next
--- token, and likewise a call of announce_stop, which keeps that count from rising.
+-- token.
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  A claim calls it when it uses up a token itself, which must not restart the count.
+-- Notes:  A token that is used up without an attempt, by a claim itself or by an announced stop,
+--         must not restart the count.
 create or replace function _carry_crash_count(job_id bigint, token bigint)
 returns void
 language plpgsql
@@ -20,9 +21,6 @@ begin
   select job_id, token, c.crashed_at, c.attempt, c.crashes
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
-  on conflict do nothing;
-  insert into stopping_lease (job_id, token)
-  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
   on conflict do nothing;
 end
 $$;

@@ -14,6 +14,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+  return exists (
+    select from stopping_lease s where s.job_id = job_id and s.token in (token, -token));
 end
 $$;

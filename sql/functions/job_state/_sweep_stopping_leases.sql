@@ -4,6 +4,7 @@
 -- Locks:  the rows that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  A row outlasts its lease until the job's next claim, because _retry_findings reads it.
+--         It stays while further stops follow in a row, because _is_refunded counts them.
 --         Rows behind n that still apply wait until those jobs have run again.
 create or replace function _sweep_stopping_leases(n integer)
 returns boolean
@@ -26,7 +27,13 @@ begin
     select e.ctid
     from stopping_lease e
     where e.ctid = any (examined)
-      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+      and not exists (
+        select from job j
+        where j.id = e.job_id
+          and (j.token = abs(e.token)
+            or e.token between j.token - _max_refunded_stops() and j.token
+              and _is_stop_announced(j.id, j.token - (j.lease_until is not null)::integer))
+        offset 0)
     for update skip locked));
   return found and cardinality(examined) = n;
 end

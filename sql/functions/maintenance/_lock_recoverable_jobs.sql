@@ -3,8 +3,9 @@
 --
 -- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, and otherwise
---         `retryable`. A `late` job has no lease, and was committed after the head had passed it.
+-- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, unless
+--         _is_refunded holds, and otherwise `retryable`.
+--         A `late` job has no lease, and was committed after the head had passed it.
 --         Between the bounds, it locks up to n expired leases and n_late late jobs. If the search
 --         stops before the head, `stopped_at` and `stopped_id` are the last position that it read.
 create or replace function _lock_recoverable_jobs(
@@ -50,7 +51,7 @@ begin
       select locked.*
       from candidates seen
       cross join lateral (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
         from job j
         where j.id = seen.id
           -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
@@ -64,7 +65,7 @@ begin
       limit kind.max_jobs
     ) of_kind
   ), past_head as (
-    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
     from job j
     where j.id = any (_expired_leases_past_head(
         _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
@@ -76,6 +77,7 @@ begin
       l.attempt >= coalesce(
         l.max_attempts,
         (select q.max_attempts from queue q where q.version = l.settings))
+        and not _is_refunded(l.id, l.token)
       -- No max_crashes is low enough for an earlier attempt.
       or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
       as last_attempt

@@ -31,6 +31,7 @@ declare
   recovery_cursor mark;
   horizon timestamptz;
   locked record;
+  refunded bigint[];
   failed bigint[];
   errors text[];
   cancelled bigint[];
@@ -67,9 +68,14 @@ begin
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
-  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  -- An expired lease is a failed attempt, unless its consumer has announced its stop.
+  -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
-    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    refunded := array(
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+    failed := array(
+      select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
+      order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
     cancelled := _cancel_superseded(failed, errors);
@@ -89,12 +95,16 @@ begin
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
+  if refunded <> '{}' then
+    -- As in release_many, this follows the refund, because it reads the number of attempts.
+    recovered := recovered - cardinality(_cancel_superseded(refunded, null));
+  end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => coalesce(cardinality(failed), 0) >= n or late >= greatest(n_late, 1)
+    unfinished => coalesce(cardinality(failed || refunded), 0) >= n or late >= greatest(n_late, 1)
       or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;

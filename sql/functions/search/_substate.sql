@@ -24,12 +24,16 @@ declare
   failed_at timestamptz;
   waits record;
 begin
-  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+  select j.attempt, j.token, j.last_error, j.run_at, j.lease_until, j.max_attempts, j.settings,
     _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
-  if subject.lease_until is not null then
+  if subject.lease_until is not null and _is_refunded(job_id, subject.token) then
+    -- The next sweep releases the job, so only its earlier runs can have failed.
+    return case when _failed_runs(job_id, subject.attempt - 1, subject.last_error) > 0
+      then 'retrying' end;
+  elsif subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))

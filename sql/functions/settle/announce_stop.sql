@@ -39,12 +39,16 @@ end
 $$;
 
 comment on function announce_stop is $comment$
-Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+Records that the consumer of these leases has begun to stop, so that a kill uses no attempt.
 
 Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
-later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
-attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
-consumer stops because it is unhealthy, since one of its jobs may be the cause.
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, the job is
+released, even on its last attempt or at its `max_run_time`. The expiry records no error, does not
+count towards `max_crashes`, and does not make the job a suspect.
+
+Do not call it if the consumer stops because it is unhealthy, since one of its jobs may be the
+cause. So that such a job still ends, an expiry uses an attempt if the job's previous 20 leases were
+announced too. In a queue with `max_running` or `rate_limit`, 10 leases can suffice.
 
 Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
 

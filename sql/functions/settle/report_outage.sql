@@ -30,7 +30,8 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     select * into subject from job j where j.id = lease.id and j.token >= lease.token
     for no key update;
-    continue when not found;
+    -- A refunded lease has added no crash, so the job's count is that of earlier leases.
+    continue when not found or _is_refunded(lease.id, lease.token);
 
     select * into crash
     from crash_count c
@@ -38,10 +39,10 @@ begin
       and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
     if found then
       perform _undo_crash(crash);
-      insert into stopping_lease values (crash.job_id, crash.token) on conflict do nothing;
+      insert into stopping_lease values (crash.job_id, -crash.token) on conflict do nothing;
     elsif subject.lease_until <= _now() then
       -- The lease has not been recovered yet.
-      insert into stopping_lease values (subject.id, subject.token) on conflict do nothing;
+      insert into stopping_lease values (subject.id, -subject.token) on conflict do nothing;
     end if;
   end loop;
 end

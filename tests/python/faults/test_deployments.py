@@ -26,7 +26,7 @@ def handle(job):
     if job.payload == "kill":
         time.sleep(0.5)
         os.kill(os.getpid(), signal.SIGKILL)
-    Path(f"started-{job.attempt}-{job.job_id}").touch()
+    Path(f"started-{job.job_id}").touch()
     deadline = time.monotonic() + job.payload
     while time.monotonic() < deadline and not Path("finish").exists():
         time.sleep(0.1)
@@ -55,13 +55,13 @@ class Fleet:
     def count(self, source):
         return column(self.conn, f"select count(*) from {source}")[0]
 
-    def started(self, attempt):
-        return len(list(self.folder.glob(f"started-{attempt}-*")))
+    def started(self):
+        return len(list(self.folder.glob("started-*")))
 
     def supervise_until(self, condition):
         """Replace the workers that have ended, as a supervisor does, until the condition holds."""
         command = [sys.executable, "-m", "pgq_sql", "worker", "app:handlers"]
-        command += ["--announce-stop", "--poll-interval", "500ms"]
+        command += ["--poll-interval", "500ms"]
         env = os.environ | {"PGQ_DSN": self.dsn}
 
         def step():
@@ -110,18 +110,20 @@ def fleet(client, conn, database, tmp_path):
     fleet.kill()
 
 
-def test_deployments_cost_only_attempts(fleet, client):
+def test_deployments_cost_no_attempt(fleet, client):
     fleet.enqueue([3600] * JOBS)
     announced = (
         f"{HELD} and (j.job_id, j.token) in (select job_id, token from pgq_sql.stopping_lease)"
     )
-    for attempt in range(1, DEPLOYMENTS + 1):
+    for _ in range(DEPLOYMENTS):
         # A stopping worker would release a job that it has claimed but not started.
-        fleet.supervise_until(lambda n=attempt: fleet.started(n) == JOBS)
+        fleet.supervise_until(lambda: fleet.started() == JOBS)
         for process in fleet.processes:
             process.terminate()
         wait_until(lambda: fleet.count(announced) == JOBS, TIMEOUT)
         fleet.kill()
+        for mark in fleet.folder.glob("started-*"):
+            mark.unlink()
         wait_until(lambda: not fleet.count(HELD), TIMEOUT)
         assert not {one.finding for one in client.doctor()} & {
             "job keeps crashing",
@@ -130,7 +132,7 @@ def test_deployments_cost_only_attempts(fleet, client):
     (fleet.folder / "finish").touch()
     assert fleet.finish() == {
         "done": JOBS,
-        "attempts": {DEPLOYMENTS + 1: JOBS},
+        "attempts": {1: JOBS},
         "most crashes": 0,
         "suspects": 0,
         "refunds": 0,

@@ -1,9 +1,9 @@
--- A lease that expires after announce_stop uses an attempt, but is no crash.
+-- A lease that expires after announce_stop uses no attempt, and is no crash.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(34);
+select plan(45);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -55,25 +55,33 @@ $$;
 
 select is(pg_temp.after(events), expected, events)
 from (values
-  ('dddddd', 'ready attempt 6 crashes 0 limit none'),
-  ('dc', 'ready attempt 2 crashes 1 limit none'),
-  ('dcd', 'ready attempt 3 crashes 1 limit none'),
-  ('cdc', 'ready attempt 3 crashes 2 limit 4'),
-  ('ccdd', 'ready attempt 4 crashes 2 limit 4'),
-  ('ccdc', 'ready attempt 4 crashes 3 limit 1'),
-  ('cccd', 'ready attempt 4 crashes 3 limit 1'),
-  ('cdcdcdc', 'dead attempt 7 crashes 0 limit none')
+  ('dddddd', 'ready attempt 0 crashes 0 limit none'),
+  ('dc', 'ready attempt 1 crashes 1 limit none'),
+  ('dcd', 'ready attempt 1 crashes 1 limit none'),
+  ('cdc', 'ready attempt 2 crashes 2 limit 4'),
+  ('ccdd', 'ready attempt 2 crashes 2 limit 4'),
+  ('ccdc', 'ready attempt 3 crashes 3 limit 1'),
+  ('cccd', 'ready attempt 3 crashes 3 limit 1'),
+  ('cdcdcdc', 'dead attempt 4 crashes 0 limit none'),
+  (repeat('d', 20), 'ready attempt 0 crashes 0 limit none'),
+  (repeat('d', 25), 'ready attempt 5 crashes 0 limit none'),
+  (repeat('d', 20) || 'cdd', 'ready attempt 1 crashes 1 limit none')
 ) v (events, expected);
 select is((select last_error from all_jobs where queue = 'cdcdcdc'),
   'max_crashes reached: the job crashed 4 times in a row', 'only the crashes are counted');
 select is(pg_temp.blame('dddddd'), null, 'doctor does not blame a job for deployments');
-select pg_temp.expire('dddddd', 'c');
-select is(pg_temp.blame('dddddd'), 'jobs keep failing', 'but reports it after a crash');
-select pg_temp.take('dddddd'), pg_temp.announce('dddddd');
-select retry(job_id, token, 'boom') from jobs where queue = 'dddddd';
-select is(pg_temp.blame('dddddd'), 'jobs keep failing', 'or after a failure during a shutdown');
+select is_empty($$select from job_errors where queue = 'dddddd'$$,
+  'and they record no error');
+select pg_temp.take('ccdd'), pg_temp.announce('ccdd');
+select retry(job_id, token, 'boom') from jobs where queue = 'ccdd';
+select is(pg_temp.blame('ccdd'), 'jobs keep failing', 'a failure during a shutdown counts');
 
-select create_queue('q', max_attempts => 3);
+select create_queue('cause', max_attempts => 2), enqueue('cause');
+select pg_temp.expire('cause', repeat('d', 22));
+select is(pg_temp.described('cause'), 'dead attempt 2 crashes 0 limit none',
+  'a job that always makes its worker stop still ends');
+
+select create_queue('q', max_attempts => 1);
 select enqueue('q') from generate_series(1, 18);
 select pg_temp.expire('q', 'dd');
 select is((select count(*) from claim('q', 'w', 20)), 18::bigint,
@@ -83,9 +91,35 @@ select is(pg_temp.announce('q'), 18, 'also if the call is repeated');
 select pg_temp.pass('10 min');
 select is(announce_stop(array_agg(job_id), array_agg(token)), 0, 'an expired lease is ignored')
 from jobs where queue = 'q';
-select sweep_queue('q');
-select results_eq($$ select distinct state, reason, last_error from all_jobs where queue = 'q' $$,
-  $$ values ('dead', 'max attempts exceeded', 'lease expired') $$, 'max_attempts still applies');
+select is_empty($$select from find_jobs('{"queue": "q", "state": "retrying"}')$$,
+  'the jobs have not failed');
+select results_eq($$select attempt, count(*) from claim('q', 'w', 20) group by 1$$,
+  'values (1, 18::bigint)', 'a claim recovers them on their last attempt');
+
+select create_queue('groups', max_attempts => 1), pg_temp.put_group('g1 g2', 'g', 'groups');
+select pg_temp.expire('groups', 'dd');
+select is(pg_temp.take('groups'), 'g1', 'a job keeps its position in its group');
+
+select create_queue('keys', max_attempts => 1), enqueue('keys', '"k1"', dedup_key => 'k');
+select pg_temp.take('keys'), pg_temp.announce('keys'), pg_temp.pass('10 min');
+select ok(_can_run(pg_temp.id('k1')), 'a job can still run before its recovery');
+select sweep_queue('keys'), pg_temp.take('keys'), pg_temp.announce('keys');
+select enqueue('keys', '"k2"', dedup_key => 'k', dedup_policy => 'replace');
+select pg_temp.pass('10 min'), sweep_queue('keys');
+select is(pg_temp.take('keys'), 'k2', 'a successor replaces the job, as after a release');
+select is_empty($$select from jobs where payload = '"k1"'$$, 'which does not run again');
+
+select create_queue('steps', max_attempts => 1), enqueue('steps'), pg_temp.take('steps');
+select save_step(job_id, token, 'charge', '7') from jobs where queue = 'steps';
+select pg_temp.expire('steps', 'd');
+select results_eq(
+  $$select c.attempt, s.name from claim('steps', 'w') c, get_steps(c.job_id) s$$,
+  $$values (1, 'charge')$$, 'a job keeps its steps');
+
+select create_queue('outage', max_attempts => 42), enqueue('outage'), pg_temp.expire('outage', 'cd');
+select report_outage(array[job_id], array[token]) from jobs where queue = 'outage';
+select is(pg_temp.described('outage'), 'ready attempt 1 crashes 1 limit none',
+  'an outage during a stop does not undo an earlier crash');
 
 select create_queue('r', max_attempts => 42), enqueue('r', '"a"'), pg_temp.take('r');
 select is(announce_stop(array[job_id, job_id, job_id, 0], array[token, token, token + 1, 1]), 1,
@@ -95,10 +129,10 @@ select pg_temp.settle('release', 'a'), pg_temp.expire('r', 'c');
 select is(pg_temp.described('r'), 'ready attempt 1 crashes 1 limit none',
   'the call does not apply to a later lease');
 
-select create_queue('slow', max_attempts => 42, options => '{"max_run_time": "1 s"}');
+select create_queue('slow', max_attempts => 1, options => '{"max_run_time": "1 s"}');
 select enqueue('slow'), pg_temp.expire('slow', 'd');
-select is((select last_error from jobs where queue = 'slow'), 'max_run_time of 1 s exceeded',
-  'max_run_time still applies');
+select is(pg_temp.described('slow'), 'ready attempt 0 crashes 0 limit none',
+  'a lease that was granted until max_run_time is refunded too');
 
 -- A claim under a limit gives a new token to an expired lease that no sweep has recovered yet.
 select create_queue('limited', max_attempts => 42, max_running => 8,
@@ -110,7 +144,7 @@ select is((select count(*) from find_jobs('{"queue": "limited", "state": "retryi
 select _lock_limit_usage(_find_queue('limited'));
 select is((select token from jobs where queue = 'limited'), 5::bigint, 'the lease is revoked');
 select sweep_queue('limited');
-select is(pg_temp.described('limited'), 'ready attempt 4 crashes 3 limit 1', 'and is no crash');
+select is(pg_temp.described('limited'), 'ready attempt 3 crashes 3 limit 1', 'and is refunded');
 
 select matches(hint, 'max_crashes dead-letters it at 4 crashes', 'doctor names an existing limit')
 from doctor() where finding = 'job keeps crashing' and subject = 'queue "limited"';

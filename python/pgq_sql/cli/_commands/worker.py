@@ -109,11 +109,10 @@ def worker(
         Any, interval_option("Time between reports of the worker's state, or off.", optional=True)
     ] = "10s",
     sweep_interval: SweepInterval = "1m",
-    drain_timeout: Annotated[Any, duration_option("Time to wait for handlers at exit.")] = "30s",
+    drain_timeout: Annotated[Any, duration_option("Time to wait for handlers at exit.")] = "25s",
     announce_stop: Annotated[
-        bool,
-        typer.Option("--announce-stop", help="Do not count a kill during the drain as a crash."),
-    ] = False,
+        bool, typer.Option(help="Keep a kill during the drain from using attempts.")
+    ] = True,
     listen: Listen = True,
     listener_dsn: Annotated[
         str | None, typer.Option(help="Direct connection for LISTEN, if --dsn is a pooler.")

@@ -33,6 +33,11 @@ class Announcer:
         self._begun = True
         self._bell.ring()
 
+    @property
+    def grace(self) -> float:
+        """The seconds for which an immediate stop must let the announcement proceed."""
+        return self._access.timings.final_report_timeout if self._begun else 0.0
+
     def leases_added(self) -> None:
         """Also announce the leases of a claim that was in progress at `begin`."""
         if self._begun:
@@ -57,11 +62,11 @@ class Announcer:
             if self._access.watchdog.aborting:
                 return
             try:
-                if self._begun and not is_last:
+                if self._begun:
                     self._announce()
                 must_repeat = not self._report()
             except Exception as error:
-                # The dispatcher reports outages, and without the call an expiry is only a crash.
+                # The dispatcher reports outages, and the jobs run again without the call too.
                 log.debug("cannot exempt leases from the crash limit: %s", one_line(error))
                 must_repeat = isinstance(error, UNREACHABLE)
             backoff = timings.first_backoff if pause == math.inf else 2 * pause

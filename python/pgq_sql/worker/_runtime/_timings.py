@@ -40,8 +40,9 @@ class Timings:
     job or tree can finish in it."""
     lost_grace: float = 10.0
     """The time for which a handler can continue after losing its job, before that is reported."""
-    cancel_timeout: float = 5.0
-    """The wait of a stopping worker for cancelled coroutines."""
+    cancel_timeout: float = 3.0
+    """The wait of a stopping worker for cancelled coroutines. With the default drain, it must end
+    within the 30 s for which Kubernetes waits."""
     min_stall: float = 0.5
     """The shortest stall that is logged. A busy machine causes shorter ones."""
     loop_check: float = 1.0
@@ -57,7 +58,7 @@ class Timings:
     first_report: float = 1.0
     """The delay of the first report, which would otherwise compete with the first claim."""
     final_report_timeout: float = 0.5
-    """The wait of a stopping worker for its final report."""
+    """The wait of a stopping worker for its final report, and for the announcement of its stop."""
     refusal_reminder: float = 300.0
     """The time between the warnings about a refused schedule."""
     first_sweep: float = 5.0

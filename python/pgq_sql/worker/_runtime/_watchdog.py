@@ -55,12 +55,18 @@ class Watchdog:
         """Stops the worker. Pass it to `new_thread` for each of the worker's threads."""
         self._callbacks: list[Callable[[float], float]] = []
         self._wakes_at = math.inf
-        # `aborting` stays set. `_abort_pending` is cleared when the thread runs the callbacks.
-        self.aborting = self._abort_pending = self._closed = False
+        self._aborts_at = math.inf
+        # `_abort_pending` is cleared when the thread runs the callbacks.
+        self._abort_pending = self._closed = False
         self._lock = threading.Lock()
         self._bell = Bell()
         self._thread = new_thread(self._run, "pgq-watch", fail)
         self._thread.start()
+
+    @property
+    def aborting(self) -> bool:
+        """Whether database calls are aborted. Once true, it stays so."""
+        return self._closed or self._aborts_at <= time.monotonic()
 
     def add(self, callback: Callable[[float], float]) -> None:
         """Register a callback, which must not block."""
@@ -74,15 +80,16 @@ class Watchdog:
                 self._wakes_at = min(self._wakes_at, when)
             self._bell.ring()
 
-    def abort(self) -> None:
-        """Abort all current and future database calls."""
+    def abort(self, delay: float = 0.0) -> None:
+        """Abort all current and future database calls, after `delay` seconds."""
         # Take no lock: a signal handler may have interrupted the thread that holds it.
-        self.aborting = self._abort_pending = True
+        self._aborts_at = min(self._aborts_at, time.monotonic() + delay)
+        self._abort_pending = True
         self._bell.ring()
 
     def close(self, timeout: float) -> None:
         """Abort the remaining database calls and stop the thread."""
-        self.aborting = self._closed = True
+        self._closed = True
         self._bell.ring()
         self._thread.join(timeout)
 
@@ -97,6 +104,8 @@ class Watchdog:
                 # Reset this first, so that a deadline added during the callbacks is kept.
                 self._wakes_at = math.inf
             now = time.monotonic()
+            if self._aborts_at > now:
+                self.wake_by(self._aborts_at)
             for callback in self._callbacks:
                 self.wake_by(callback(now))
             if last:
