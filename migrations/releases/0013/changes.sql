@@ -3372,7 +3372,8 @@ begin
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
     || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
       else '{}' end
-    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || case when j.lease_until <= clock and not _is_refunded(j.id, j.token)
+      then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from (
     select x.*
@@ -3428,7 +3429,7 @@ begin
     select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
       j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
     from job j
-    where j.id = x.id and j.lease_until <= clock
+    where j.id = x.id and j.lease_until <= clock and not _is_refunded(j.id, j.token)
     offset 0
   ) e
   order by e.job_id, e.number;

@@ -7,7 +7,8 @@
 --         A move copies schedules and subscriptions itself, and only the queues that it names.
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
---         error record; see _import_expired_leases.
+--         error record; see _import_expired_leases. A refunded lease is exported like a valid one,
+--         so that the import releases it.
 --         A postponed job is exported as due. The first claim after the import holds its group.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
@@ -86,7 +87,8 @@ begin
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
     || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
       else '{}' end
-    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || case when j.lease_until <= clock and not _is_refunded(j.id, j.token)
+      then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from (
     select x.*
@@ -142,7 +144,7 @@ begin
     select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
       j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
     from job j
-    where j.id = x.id and j.lease_until <= clock
+    where j.id = x.id and j.lease_until <= clock and not _is_refunded(j.id, j.token)
     offset 0
   ) e
   order by e.job_id, e.number;

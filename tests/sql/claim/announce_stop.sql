@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(45);
+select plan(47);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -104,7 +104,7 @@ select create_queue('keys', max_attempts => 1), enqueue('keys', '"k1"', dedup_ke
 select pg_temp.take('keys'), pg_temp.announce('keys'), pg_temp.pass('10 min');
 select ok(_can_run(pg_temp.id('k1')), 'a job can still run before its recovery');
 select sweep_queue('keys'), pg_temp.take('keys'), pg_temp.announce('keys');
-select enqueue('keys', '"k2"', dedup_key => 'k', dedup_policy => 'replace');
+select enqueue('keys', '"k2"', dedup_key => 'k', dedup_mode => 'replace');
 select pg_temp.pass('10 min'), sweep_queue('keys');
 select is(pg_temp.take('keys'), 'k2', 'a successor replaces the job, as after a release');
 select is_empty($$select from jobs where payload = '"k1"'$$, 'which does not run again');
@@ -115,6 +115,14 @@ select pg_temp.expire('steps', 'd');
 select results_eq(
   $$select c.attempt, s.name from claim('steps', 'w') c, get_steps(c.job_id) s$$,
   $$values (1, 'charge')$$, 'a job keeps its steps');
+
+select create_queue('source', max_attempts => 1), enqueue('source'), pg_temp.take('source');
+select pg_temp.announce('source'), pg_temp.pass('10 min');
+select count(*) from import_jobs(array(
+  select replace(line, '"source"', '"copy"') from export_jobs('{source}') line));
+select is(pg_temp.described('copy'), 'ready attempt 0 crashes 0 limit none',
+  'an export before the sweep keeps the refund');
+select is_empty($$select from job_errors where queue = 'copy'$$, 'and adds no error');
 
 select create_queue('outage', max_attempts => 42), enqueue('outage'), pg_temp.expire('outage', 'cd');
 select report_outage(array[job_id], array[token]) from jobs where queue = 'outage';

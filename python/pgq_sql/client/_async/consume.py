@@ -347,7 +347,7 @@ class Consuming(BaseClient):
     async def announce_stop(
         self, job_ids: Sequence[int], tokens: Sequence[int], *, conn: AsyncJoinable | None = None
     ) -> int:
-        """Record that the consumer of these leases has begun to stop, so that expiry is no crash.
+        """Record that the consumer of these leases is stopping, so that a kill uses no attempt.
 
         Returns the number of the leases that are valid. `Worker` makes this call itself.
         """
