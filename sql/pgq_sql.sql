@@ -34781,16 +34781,31 @@ comment on function _sample_queues is 'Private: records the backlog of every que
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  A pattern does not match the dead-letter queue of another queue that it matches, because
+--         the handler that failed would consume its own dead letters.
 create or replace function _serves_queue(queues text[], queue text)
 returns boolean
 language plpgsql
-immutable
+stable
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
   return queue collate "C" = any (queues) or exists (
     select from unnest(queues collate "C") p
-    where strpos(p, '*') > 0 and queue collate "C" like _like_pattern(p) escape '!');
+    where strpos(p, '*') > 0 and queue collate "C" like _like_pattern(p) escape '!'
+      and not exists (
+        select
+        from (
+          select s.name, s.current from queue s
+          where s.dead_letter_queue_id = (
+            select q.id from queue q where q.name = _serves_queue.queue collate "C" and q.current)
+          offset 0
+        ) s
+        where s.current and s.name like _like_pattern(p) escape '!'));
 end
 $$;
 
@@ -48097,6 +48112,11 @@ begin
       and c.name >= split_part(u.pattern, '*', 1) collate "C"
       and c.name <= replace(u.pattern, '*', '~') collate "C"
       and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+      -- As in _serves_queue, which would cost a call for each queue.
+      and (c.name = u.pattern collate "C" or not exists (
+        select
+        from (select s.name, s.current from queue s where s.dead_letter_queue_id = c.id offset 0) s
+        where s.current and s.name like _like_pattern(u.pattern) collate "C" escape '!'))
     order by c.name
     offset 0
   ) q
@@ -48383,7 +48403,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: Queue names, and patterns in which `*` stands for any characters. A pattern does not
+    match the dead-letter queue of another queue that it matches.
 
 Errors: 22023.
 
@@ -50394,8 +50415,8 @@ position in `queues` as `ordinal`, and one of these outcomes:
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
-    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern that matches no queue is not an error.
+    is a pattern, as in `poll_queues`, whose queues are tried in random order. A missing queue
+    raises JQ001, which also rolls back the settlements. A pattern may match no queue.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.

@@ -8,9 +8,9 @@ from typing import Any
 
 from psycopg.pq import Conninfo
 
+from ..errors import InvalidArgument
 from ._conninfo import SSL_MODES, without_driver
 from ._dsn_errors import parse_dsn
-from ._server_warnings import log
 
 PROTECTIONS = {
     "sslmode": SSL_MODES[: SSL_MODES.index("prefer")],
@@ -20,13 +20,16 @@ PROTECTIONS = {
 """The values with which libpq refuses an unprotected connection, from the strictest."""
 
 
+class WeakListener(InvalidArgument):
+    """The listener would send its password with less protection than the client does."""
+
+
 class ListenerDsn:
     """The connection string of one worker's listener."""
 
     def __init__(self, text: str) -> None:
         self.text = text
         self._given = parse_dsn(without_driver(text))
-        self._has_warned = False
 
     def accepts(self, login: Mapping[str, Any]) -> bool:
         """Return whether the string has no password, no password file and no other user."""
@@ -34,17 +37,15 @@ class ListenerDsn:
             return False
         return self._given.get("user") in (None, login.get("user"))
 
-    def warn_if_weaker(self, client: Mapping[str, Any]) -> None:
-        """Warn once if the client's settings demand a protection that the listener's do not.
+    def reject_if_weaker(self, client: Mapping[str, Any]) -> None:
+        """Raise if the client's settings demand a protection that the listener's do not.
 
         The listener cannot inherit these settings, because its server may have another certificate.
         """
-        if not self._has_warned and (missing := ", ".join(self._missing_protections(client))):
-            self._has_warned = True
-            log.warning(
-                "listener_dsn lacks %s, which the worker's other connections have, so the"
-                " listener's password is less protected. Add the TLS settings to listener_dsn",
-                missing,
+        if missing := ", ".join(self._missing_protections(client)):
+            raise WeakListener(
+                f"listener_dsn lacks {missing}, which the worker's other connections have",
+                hint="Add these settings to listener_dsn (--listener-dsn).",
             )
 
     def _missing_protections(self, client: Mapping[str, Any]) -> Iterator[str]:

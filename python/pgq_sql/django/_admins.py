@@ -6,7 +6,6 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterator
 from functools import partial
-from inspect import iscoroutinefunction
 from typing import Any
 
 import django
@@ -27,6 +26,7 @@ MESSAGE = "Task %s of job %s failed"
 
 def reporting_failures(handler: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """The middleware of the project's tasks."""
+    from ..worker._job._consumers import is_coroutine_function
 
     def handle(job: Any) -> Any:
         try:
@@ -44,7 +44,7 @@ def reporting_failures(handler: Callable[[Any], Any]) -> Callable[[Any], Any]:
                 await asyncio.to_thread(with_locale(partial(_send, job, error)))
             raise
 
-    return async_handle if iscoroutinefunction(handler) else handle
+    return async_handle if is_coroutine_function(handler) else handle
 
 
 def _needs_mail(job: Any, error: Exception) -> bool:

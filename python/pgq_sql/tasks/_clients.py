@@ -87,7 +87,7 @@ class Clients:
         return self._get(AsyncClient)
 
     def for_transactions(self, client: C) -> C:
-        """Return a copy with connections for job transactions, which the worker's slots limit."""
+        """Return a copy with connections for job transactions, which the worker limits."""
         database = database_of(client)  # that of Django's clients changes with the settings
         if database not in self._for_transactions:
             created = self._own(client, for_handlers(client, sys.maxsize))

@@ -17,7 +17,7 @@ from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import Rebuildable, decoded, log, log_job
+from ..worker._internal import Rebuildable, decoded, log_job
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
@@ -66,10 +66,11 @@ def task_consumer(
     for decorate in reversed(middleware):
         handler = decorate(handler)
         if is_async and not is_coroutine_function(handler):
-            log.warning(
-                "middleware %s returned a synchronous function, which ends before the task"
-                " starts; an AsyncWorker needs a wrapper that awaits the handler",
-                getattr(decorate, "__qualname__", type(decorate).__qualname__),
+            name = getattr(decorate, "__qualname__", type(decorate).__qualname__)
+            raise InvalidArgument(
+                f"middleware {name} returned a synchronous function, which would end before the"
+                " task starts",
+                hint="For an AsyncWorker, return an `async def` wrapper that awaits the handler.",
             )
     return TaskConsumer(handler, tasks)
 

@@ -21,7 +21,15 @@ from ..worker import (
     TaskExit,
     Worker,
 )
-from ..worker._inline import BegunWait, HeldJob, InlineClaims, Settlement, consists_of, is_pattern
+from ..worker._inline import (
+    BegunWait,
+    HeldJob,
+    InlineClaims,
+    Settlement,
+    consists_of,
+    first_matches,
+    is_pattern,
+)
 from ._errors import Runaway, Stalled
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
@@ -147,10 +155,12 @@ class InlineWorker:
 
     def _queues(self) -> Iterator[str]:
         """Yield each named queue and each queue that matches a pattern."""
-        for key in self.consumers:
-            names = [key]
-            if is_pattern(key):
-                names = [one.queue for one in self.client.poll_queues(names)]
+        found = {
+            key: [one.queue for one in self.client.poll_queues([key])] if is_pattern(key) else [key]
+            for key in self.consumers
+        }
+        self.consumers.matches = {**self.consumers.matches, **first_matches(self.consumers, found)}
+        for names in found.values():
             yield from names
 
     def _claim_ready(self) -> HeldJob | None:

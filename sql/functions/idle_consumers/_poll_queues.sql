@@ -43,6 +43,11 @@ begin
       and c.name >= split_part(u.pattern, '*', 1) collate "C"
       and c.name <= replace(u.pattern, '*', '~') collate "C"
       and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+      -- As in _serves_queue, which would cost a call for each queue.
+      and (c.name = u.pattern collate "C" or not exists (
+        select
+        from (select s.name, s.current from queue s where s.dead_letter_queue_id = c.id offset 0) s
+        where s.current and s.name like _like_pattern(u.pattern) collate "C" escape '!'))
     order by c.name
     offset 0
   ) q

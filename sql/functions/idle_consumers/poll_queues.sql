@@ -31,7 +31,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: Queue names, and patterns in which `*` stands for any characters. A pattern does not
+    match the dead-letter queue of another queue that it matches.
 
 Errors: 22023.
 

@@ -14,7 +14,7 @@ from uuid import uuid4
 import pytest
 from structlog.contextvars import get_contextvars
 
-from pgq_sql import AsyncClient
+from pgq_sql import AsyncClient, InvalidArgument
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import assert_enqueued, async_drain, drain
 from support.pages import text_of
@@ -100,11 +100,13 @@ def test_middleware_serves_both_kinds_of_worker(client, database, caplog):
     drain(client, tasks)
     assert not caplog.messages
     record.using(headers={"request_id": 2}).enqueue()
+    with pytest.raises(InvalidArgument, match="without_await returned a synchronous function"):
+        tasks.async_worker()
+    tasks = Tasks(client, middleware=[names["with_request_id"]])
+    tasks.task("record", queue="q")(lambda: seen.append(get_contextvars()))
     asyncio.run(drain_in_loop(tasks))
 
     assert seen == [{"request_id": 1}, {"request_id": 2}]
-    (warning,) = caplog.messages
-    assert "without_await returned a synchronous function" in warning
 
 
 def test_enqueue_from_sql(app, conn):

@@ -1,6 +1,5 @@
 """Runs the examples of the pages on workers, child processes and timeouts."""
 
-import asyncio
 import re
 import shlex
 import signal
@@ -10,7 +9,7 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import AsyncClient, BatchConsumer, Worker
+from pgq_sql import BatchConsumer, Worker
 from pgq_sql.tasks import Tasks
 from support.pages import code, queue_is_empty, run_sql
 from support.postgres.servers import wait_until
@@ -34,29 +33,6 @@ tasks = Tasks(Client())
 def greet() -> str:
     return "hello"
 """
-
-
-def test_a_semaphore_limits_the_connections(client, conn, database):
-    names = {"__name__": "accounts"}
-    exec(code(f"{PAGE}#Limit database connections", "python"), names)
-    client.create_queue("default")
-    conn.execute("""
-        create table accounts as select 1 as id, 0 as balance;
-        create table sessions (pid integer);
-        create rule record as on update to accounts do insert into sessions select pg_backend_pid()
-    """)
-
-    async def main():
-        async with AsyncClient(database) as own:
-            with names["tasks"].bind(own):
-                for _ in range(30):
-                    await names["credit"].async_enqueue(1, 2)
-                await names["tasks"].async_worker().run(until_idle=True)
-
-    asyncio.run(main())
-
-    assert conn.execute("select balance from accounts").fetchone() == (60,)
-    assert conn.execute("select distinct pid from sessions").rowcount <= 10
 
 
 def test_handlers(client, conn, capsys):

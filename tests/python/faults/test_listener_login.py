@@ -6,10 +6,11 @@ import shutil
 import pytest
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
-from pgq_sql import AsyncClient, Client
+from pgq_sql import AsyncClient, Client, InvalidArgument, Worker
 from pgq_sql._local_server._launcher import embedded_bindir
 from pgq_sql.client._internal import blocking_client, database_of
 from support.integrations.django_project import Project
+from support.postgres.servers import install
 from support.postgres.tls_server import tls_dsn, tls_server, write_password_file
 
 
@@ -38,25 +39,35 @@ CLIENTS = {
 
 
 @pytest.mark.parametrize("kind", CLIENTS)
-def test_a_weaker_listener_connects_with_one_warning(tls, caplog, kind):
+def test_a_weaker_listener_is_rejected(tls, kind):
     weaker = owner_dsn(tls, sslmode="require")
     as_strong = owner_dsn(tls, channel_binding="require")
 
     async def main():
         with CLIENTS[kind](as_strong) as client:
-            for dsn in (as_strong, tls.dsn(), weaker, weaker):
+            for dsn in (as_strong, tls.dsn()):
                 (await asyncio.to_thread(database_of(client).connect, dsn)).close()
+            with pytest.raises(InvalidArgument, match="sslmode=verify-full, channel_binding=req"):
+                await asyncio.to_thread(database_of(client).connect, weaker)
 
     asyncio.run(main())
-    (warning,) = (one for one in caplog.messages if "listener_dsn" in one)
-    assert "lacks sslmode=verify-full, channel_binding=require, which" in warning
 
 
-def test_the_environment_protects_the_listener(tls, caplog, monkeypatch):
+def test_a_weaker_listener_stops_the_worker(tls):
+    with tls.database() as name, Client(owner_dsn(tls, dbname=name)) as client:
+        install(tls.dsn(name, tls.owner))
+        weaker = owner_dsn(tls, dbname=name, sslmode="require")
+        with pytest.raises(InvalidArgument, match="listener_dsn lacks sslmode=verify-full"):
+            Worker(client, {"q*": print}, listener_dsn=weaker).run()
+
+
+def test_the_environment_protects_the_listener(tls, monkeypatch):
     monkeypatch.setenv("PGSSLMODE", "verify-full")
-    with CLIENTS["pool"](owner_dsn(tls, sslmode="require")) as client:
-        database_of(client).connect(tls_dsn(tls, sslmode=None)).close()
-    assert "listener_dsn" not in caplog.text
+    with (
+        CLIENTS["pool"](owner_dsn(tls, sslmode="require")) as client,
+        database_of(client).connect(tls_dsn(tls, sslmode=None)) as conn,
+    ):
+        assert conn.pgconn.ssl_in_use
 
 
 def test_a_listener_reads_its_password_file_only_if_the_pool_has_no_password(tls, tmp_path):
@@ -74,8 +85,9 @@ def test_django_supplies_the_login_that_a_listener_lacks(tls, tmp_path):
     write_password_file(tmp_path / "pgpass", other, password)
     project = Project(tmp_path, owner_dsn(tls))
     project.write("settings.py", 'DATABASES["default"]["OPTIONS"] = {"sslmode": "verify-full"}')
-    done = project.script(f"""
-        import logging, os, psycopg, pytest
+    project.script(f"""
+        import os, psycopg, pytest
+        from pgq_sql import InvalidArgument
         from pgq_sql.client._internal import database_of
         from pgq_sql.django import client
 
@@ -83,11 +95,10 @@ def test_django_supplies_the_login_that_a_listener_lacks(tls, tmp_path):
             with database_of(client).connect({tls_dsn(tls)!r} + " " + settings) as conn:
                 return conn.info.user
 
-        logging.basicConfig()
-        assert user("sslmode=prefer") == user("user={tls.owner}") == "{tls.owner}"
+        pytest.raises(InvalidArgument, user, "sslmode=prefer")
+        assert user("") == user("user={tls.owner}") == "{tls.owner}"
         for own in ("password=wrong", "passfile=missing", "user={other}"):
             pytest.raises(psycopg.OperationalError, user, own)
         os.environ.update(PGUSER="{other}", PGPASSFILE="pgpass")
         assert user("") == "{other}"
     """)
-    assert done.stderr.count("listener_dsn lacks sslmode=verify-full") == 1

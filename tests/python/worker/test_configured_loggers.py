@@ -1,17 +1,14 @@
-"""A worker respects the application's loggers, and says so once if its own is disabled."""
+"""A worker respects the application's loggers, but enables its own."""
 
-import asyncio
 import logging
 import os
 import re
 
 import pytest
 
-from pgq_sql import AsyncClient, AsyncWorker
-from pgq_sql.testing import drain
+from pgq_sql import Worker
 from support.commands.forked import run_module
 
-NOTICE = "disable_existing_loggers"
 APP = """
 import logging.config
 
@@ -35,7 +32,7 @@ def test_the_command(client, database, tmp_path, disables, flags):
     env = os.environ | {"PGQ_DSN": database}
     _, _, err = run_module("pgq_sql", arguments, text="", cwd=tmp_path, env=env)
 
-    assert (err.count(NOTICE), "dead-lettered" in err) == (int(disables), not disables)
+    assert err.count("dead-lettered") == 1
 
 
 @pytest.mark.parametrize("flags", [[], ["--processes", "1"]])
@@ -51,20 +48,11 @@ def test_a_logger_with_its_own_handler_prints_each_record_once(client, database,
     assert err.count("dead-lettered") == 1
 
 
-def test_a_worker_in_an_application_says_so_and_a_drain_does_not(
-    client, database, monkeypatch, capsys
-):
-    async def send(job): ...
-
-    async def main():
-        async with AsyncClient(database) as own:
-            await AsyncWorker(own, {"q": send}).run(until_idle=True)
-
+def test_a_worker_in_an_application_logs_failures(client, monkeypatch, caplog):
     monkeypatch.setattr(logging.getLogger("pgq_sql.worker"), "disabled", True)
-    drain(client, {"q": repr})
-    assert capsys.readouterr().err == ""
-    asyncio.run(main())
-    assert capsys.readouterr().err.count(NOTICE) == 1
+    client.enqueue("q", max_attempts=1)
+    Worker(client, {"q": int}).run(until_idle=True)
+    assert "dead-lettered" in caplog.text
 
 
 MASKING_APP = """

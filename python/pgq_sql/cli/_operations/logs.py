@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator
 
 from ..._db._server_warnings import show_warning
-from ...worker._internal import django_is_ready
+from ...worker._internal import django_is_ready, enable_loggers
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 
@@ -16,6 +16,7 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
     Django always configures logging, so with Django this only adds what `LOGGING` leaves out.
     """
     show_warning.set(None)
+    enable_loggers()
     level = level.upper()
     if not logging.root.handlers:
         logging.basicConfig(level=level, format=FORMAT)
@@ -26,10 +27,6 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
     package = logging.getLogger("pgq_sql")
     if is_given or (not package.level and not logging.root.isEnabledFor(logging.INFO)):
         package.setLevel(level)
-    # By default, LOGGING disables the loggers of the modules that were imported before it applied.
-    for name, logger in logging.root.manager.loggerDict.copy().items():
-        if name.partition(".")[0] == package.name and isinstance(logger, logging.Logger):
-            logger.disabled = False
 
 
 def _has_no_other_handler(record: logging.LogRecord) -> bool:

@@ -4,7 +4,7 @@ A drain takes a job from `InlineClaims.claim`, passes it to `execute` in a copy 
 and gives the settlement to `InlineClaims.settle`.
 """
 
-from .._job._consumers import is_pattern
+from .._job._consumers import first_matches, is_pattern
 from .._job._execute import async_execute, execute
 from .._job._held_job import BegunWait, HeldJob
 from .._job._outcomes import consists_of
@@ -24,5 +24,6 @@ __all__ = [
     "containing_exits",
     "current_call",
     "execute",
+    "first_matches",
     "is_pattern",
 ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
@@ -122,10 +122,26 @@ def is_pattern(name: str) -> bool:
     return "*" in name
 
 
+def first_matches(names: Collection[str], found: Mapping[str, Iterable[str]]) -> dict[str, str]:
+    """Map each queue that a pattern has `found`, unless it is named, to the first such pattern."""
+    matches: dict[str, str] = {}
+    for name in names:
+        for queue in found.get(name, ()):
+            if queue not in names:
+                matches.setdefault(queue, name)
+    return matches
+
+
 class Consumers(dict[str, AnyConsumer]):
     """Consumers by name or pattern. A queue without its own gets the first pattern that matches."""
 
+    matches: Mapping[str, str] = {}
+    """The result of `first_matches` in a test helper. A name alone does not show whether its queue
+    is a dead-letter queue that a pattern leaves out."""
+
     def __missing__(self, queue: str) -> AnyConsumer:
+        if queue in self.matches:
+            return self[self.matches[queue]]
         for name, consumer in self.items():
             if is_pattern(name) and fnmatchcase(queue, name):
                 return consumer

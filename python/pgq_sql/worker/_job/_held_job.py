@@ -19,6 +19,7 @@ from ...errors import Closed, LeaseLost
 from ...models import Job
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
+from .._runtime._transaction_slots import TransactionSlots
 from ._claim import Claim
 from ._outcomes import checked_delay
 
@@ -158,7 +159,9 @@ class HandlerState:
     replayed: tuple[str, ...] = ()
     """The steps without `max_attempts` whose recorded failures this run has raised."""
     times_out_at: float = math.inf
-    """The monotonic time of the handler's `timeout`."""
+    """The monotonic time of the handler's `timeout`. A wait for a transaction postpones it."""
+    waited_in_transaction: bool = False
+    """Whether the handler has waited for another job's result while it had a transaction open."""
     is_refused: bool = False
     """Whether the handler's last attempt to get a connection through the job has failed."""
     timed_out: bool = False
@@ -203,6 +206,8 @@ class WorkerContext(NamedTuple):
     """Whether other handlers can run in this process at the same time."""
     report_state: Callable[[tuple[int, int], str, object], None] | None = None
     """In a child process, passes a job's key and a field of its `HandlerState` to the parent."""
+    transaction_slots: TransactionSlots | None = None
+    """None in a child process and in a test helper, which run one handler at a time."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

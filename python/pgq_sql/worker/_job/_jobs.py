@@ -44,6 +44,9 @@ class RunningJob(HeldJob):
         job is retried unless the handler catches the exception. Once the block has committed,
         nothing that the handler does or raises undoes the ack.
 
+        Unless the client has a pool, it first waits while the worker has 20 open transactions,
+        including those of batches and steps. That wait does not count towards the task's timeout.
+
         If the server refuses a connection, the wait for one is limited, also by the task's timeout
         and a pool's, and ends in OperationalError. That is also raised if the handler already holds
         a connection, or if the worker is stopping and has none. The same applies to `get_progress`

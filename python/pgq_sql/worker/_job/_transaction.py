@@ -24,6 +24,7 @@ from ._held_job import HeldJob, context_of, lease_lost
 from ._progress import progress_deferred
 from ._sync_and_async import run_blocking
 from ._transaction_setup import accepted_setup
+from ._transaction_wait import TransactionSlot
 
 
 @contextmanager
@@ -32,35 +33,39 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 
     Without `checks_lease`, only the row locks of the ack exclude other attempts.
     """
-    database: Database = database_for(jobs)
     require_may_ack(jobs)  # before borrowing, because a step may have the last connection
-    for this_try in database.sessions.tries():
-        with (
-            this_try,
-            database.borrow() as conn,
-            _tracked(jobs, conn, keeps_snapshot(conn)) as application_code,
-            database.begin(conn, run_blocking(_first_statements(jobs[0], conn, checks_lease))),
-        ):
-            this_try.hand_over(conn)
-            with application_code:
-                yield conn
-            run_blocking(ack_in(jobs, database, conn, is_borrowed=True))
+    with TransactionSlot(jobs) as slot:
+        run_blocking(slot.acquire())
+        database: Database = database_for(jobs)
+        for this_try in database.sessions.tries():
+            with (
+                this_try,
+                database.borrow() as conn,
+                _tracked(jobs, conn, keeps_snapshot(conn)) as application_code,
+                database.begin(conn, run_blocking(_first_statements(jobs[0], conn, checks_lease))),
+            ):
+                this_try.hand_over(conn)
+                with application_code:
+                    yield conn
+                run_blocking(ack_in(jobs, database, conn, is_borrowed=True))
 
 
 @asynccontextmanager
 async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
     """Like `transaction`, for a coroutine."""
-    database = database_for(jobs)
     require_may_ack(jobs)
-    for this_try in database.sessions.tries():
-        async with this_try, database.borrow() as conn:
-            with _tracked(jobs, conn, await async_keeps_snapshot(conn)) as application_code:
-                first = await _first_statements(jobs[0], conn, checks_lease)
-                async with database.begin(conn, first):
-                    this_try.hand_over(conn)
-                    with application_code:
-                        yield conn
-                    await ack_in(jobs, database, conn, is_borrowed=True)
+    with TransactionSlot(jobs) as slot:
+        await slot.acquire()
+        database = database_for(jobs)
+        for this_try in database.sessions.tries():
+            async with this_try, database.borrow() as conn:
+                with _tracked(jobs, conn, await async_keeps_snapshot(conn)) as application_code:
+                    first = await _first_statements(jobs[0], conn, checks_lease)
+                    async with database.begin(conn, first):
+                        this_try.hand_over(conn)
+                        with application_code:
+                            yield conn
+                        await ack_in(jobs, database, conn, is_borrowed=True)
 
 
 async def _first_statements(job: HeldJob, conn: AnyConnection, checks_lease: bool) -> str:

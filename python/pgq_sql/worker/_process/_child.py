@@ -103,9 +103,9 @@ def main(
         # After a failed lifespan, the parent releases the jobs and starts another child.
         while (request := executor.while_idle(parent.next_request)) and not executor.failed:
             match request:
-                case "call", rows, seconds_left:
+                case "call", name, rows, seconds_left:
                     parent.start(rows)
-                    executor.call(rows, times_out_at=time.monotonic() + seconds_left)
+                    executor.call(name, rows, times_out_at=time.monotonic() + seconds_left)
                 case ("connect",):
                     parent.send("connected", executor.can_connect())
 
@@ -305,7 +305,7 @@ class Executor:
         """Return whether the server accepts a connection. The client must not have a pool."""
         return bool(self._run(self._connections.can_connect))
 
-    def call(self, rows: Sequence[Row], times_out_at: float) -> None:
+    def call(self, consumer_name: str, rows: Sequence[Row], times_out_at: float) -> None:
         """Call the handler for these jobs and send their settlements."""
         parent = self._parent
         jobs = []
@@ -317,7 +317,7 @@ class Executor:
         parent.jobs = jobs
         context = self._context.copy()
         context.run(current_call.set, jobs[0].key)
-        consumer = self._consumers[jobs[0].queue]
+        consumer = self._consumers[consumer_name]
         self._logs.in_call = True
         settlements = context.run(execute, consumer, jobs, self._end_handler, self._invoke)
         self._logs.end_call()  # no handler runs if all jobs are unreadable

@@ -45,7 +45,8 @@ class RemoteCall:
         """Return one settlement for each job. The child of a cancelled call has then ended."""
         child, call = self._child, self._call
         try:
-            child.send("call", [to_row(job) for job in call.jobs], call.deadline - time.monotonic())
+            rows = [to_row(job) for job in call.jobs]
+            child.send("call", call.consumer_name, rows, call.deadline - time.monotonic())
             while not child.killed:
                 self._report_shutdown()
                 timeout = min(self._report_lost_jobs(), CHECK_INTERVAL)

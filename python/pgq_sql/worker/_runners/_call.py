@@ -36,6 +36,8 @@ class HandlerCall:
 
     consumer: AnyConsumer
     jobs: Sequence[HeldJob]
+    consumer_name: str = ""
+    """The queue name or pattern under which a child process finds the consumer."""
     state: CallState = UNSETTLED
     started_at: float | None = None
     """The monotonic time of the handler's start. It is reset when the run time is recorded."""

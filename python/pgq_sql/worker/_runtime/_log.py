@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import logging
-import sys
-from contextlib import suppress
 from types import TracebackType
 from typing import TypeAlias
 
@@ -40,16 +38,11 @@ def protect_library_loggers() -> None:
         safe_logger(name)
 
 
-def report_disabled_loggers() -> None:
-    """Say so on stderr if a logger is disabled. That may be deliberate, so it stays disabled."""
-    names = [one for one in (log.name, "pgq_sql.client") if logging.getLogger(one).disabled]
-    if names and sys.stderr is not None:
-        with suppress(OSError, ValueError):  # the application may have closed stderr
-            sys.stderr.write(
-                f"pgq_sql: failures may not be logged, because these loggers are disabled:"
-                f" {', '.join(names)}. Unless you intend that, set disable_existing_loggers to"
-                " False in dictConfig or fileConfig.\n"
-            )
+def enable_loggers() -> None:
+    """Undo `dictConfig` and `fileConfig`, which by default disable all existing loggers."""
+    for name, logger in logging.root.manager.loggerDict.copy().items():
+        if name.partition(".")[0] == "pgq_sql" and isinstance(logger, logging.Logger):
+            logger.disabled = False
 
 
 def log_job(
