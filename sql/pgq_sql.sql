@@ -287,7 +287,8 @@ set local pgq_install.added_functions = '{
 "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
-"_check_schedule_record(jsonb)", "_check_schedule_runs(schedule,timestamp with time zone)",
+"_check_schedule_owner(schedule_declaration,jsonb)", "_check_schedule_record(jsonb)",
+"_check_schedule_runs(schedule,timestamp with time zone)",
 "_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
 "_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
 "_check_times(text,interval,text)", "_check_topic(text)",
@@ -324,12 +325,14 @@ set local pgq_install.added_functions = '{
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
 "_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_declaration_items(schedule_declaration,jsonb[],boolean)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
 "_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])",
 "_deferred_link_flags()", "_defers_maintenance()", "_delete_dead_jobs(bigint[])",
-"_delete_done_job(bigint)", "_delete_expired_history(regclass,date,integer)",
-"_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
+"_delete_done_job(bigint)", "_delete_dormant_schedules(text[])",
+"_delete_expired_history(regclass,date,integer)", "_delete_for_replace(bigint)",
+"_delete_history(regclass,date)", "_delete_links(bigint[])",
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
@@ -528,6 +531,7 @@ set local pgq_install.added_functions = '{
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
+"_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
 "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
 "_queue_tail(bigint,timestamp with time zone)", "_queues_to_export(text[])",
@@ -540,8 +544,8 @@ set local pgq_install.added_functions = '{
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
 "_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
-"_record_discarded_jobs(bigint[])", "_record_errors(bigint[],text[])",
-"_record_expiry_check(bigint,timestamp with time zone)",
+"_record_declarer(schedule_report,timestamp with time zone)", "_record_discarded_jobs(bigint[])",
+"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
 "_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
 "_record_follow_up(bigint,bigint,text,bigint)",
@@ -574,6 +578,7 @@ set local pgq_install.added_functions = '{
 "_reserve_outbox_keys(queue,jsonb[])", "_reserve_writes(integer)",
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
+"_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_cancelled_job(done_job)", "_restore_dependents(bigint[])", "_restore_links(bigint[])",
 "_restore_obstacle(done_job,bigint[])", "_restore_queue_lanes(bigint)",
 "_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
@@ -581,8 +586,10 @@ set local pgq_install.added_functions = '{
 "_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
 "_retry_unparks(bigint,integer)", "_review_cancelled_job(bigint)",
 "_review_cancelled_jobs(bigint[],integer)", "_review_dependents(bigint[])",
-"_review_next_dependents(bigint,bigint,bigint)", "_review_within_budget(bigint[])",
-"_revoke_reads(regrole,text,text[])", "_role_capabilities()", "_rollout_period()",
+"_review_next_dependents(bigint,bigint,bigint)",
+"_review_schedule(declared_schedule,boolean,timestamp with time zone)",
+"_review_within_budget(bigint[])", "_revive_schedule(text)", "_revoke_reads(regrole,text,text[])",
+"_role_capabilities()", "_rollout_period()",
 "_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
 "_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)",
 "_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
@@ -665,8 +672,8 @@ set local pgq_install.added_functions = '{
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
-"_until_cause_ends()", "_unwrap_dead_letter(bigint,bigint[])",
-"_use_existing_child(bigint,bigint,bigint)",
+"_unreported_declarers(declared_schedule)", "_until_cause_ends()",
+"_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
@@ -725,6 +732,7 @@ set local pgq_install.added_functions = '{
 "release(bigint,bigint,interval)", "release_dedup_key(text,text)",
 "release_many(bigint[],bigint[],interval[])", "reopen_step(bigint,text)", "repair()",
 "report_outage(bigint[],bigint[])",
+"report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)",
 "report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
 "reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
 "rerun_for_children(bigint,bigint,bigint,bigint[])",
@@ -837,13 +845,15 @@ set local pgq_install.added_relations = '{
 {crash_count,8f205700269753039747ae98f0f414ea}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
 {dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
-{death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,e6b4034e42c98ffc40632daafd582462},
+{death_count,b7d035217419e862b8545de4f1bdca52},
+{declared_schedule,291d7109a6d0b2988bc769c044aa27e6}, {dedup,e6b4034e42c98ffc40632daafd582462},
 {dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
 {done_job,0db58fe07e06cbf60c14ca1ec479c4c8}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
-{epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
-{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,3a15cc81d9dcf76cdc1bf6729e0c4a66},
+{dormant_schedules,01db1f9304cfd569f5c94eb561fbb02b}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
+{failure_hook,86e9eb242d092ba06eaa7ca02e061711}, {follow_up,4b8047672119c9ac311c3665cbec92e6},
+{given_retry_limit,3a15cc81d9dcf76cdc1bf6729e0c4a66},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
@@ -875,7 +885,8 @@ set local pgq_install.added_relations = '{
 {schedule_declaration,551df5aece522371fb74df04a12eb1d2},
 {schedule_option,2848c87ee632265a12ef999644659197},
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
-{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
+{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db},
+{schedule_report,6451f2545ba5ddf0bbaf03291c27d5b5}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
 {step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c01dcaff3d6ccb772b529ce1b526ec18},
 {stopping_lease,588ce966ab4671f30fa57ee2429a2a4b}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
@@ -2433,7 +2444,8 @@ comment on column schedule.payload is 'Payload of each job.';
 comment on column schedule.changed_at is 'Database time of creation or of the last change.';
 comment on column schedule.paused is 'Whether the schedule is paused; tick_at is then infinity.';
 comment on column schedule.tick_at is 'The first unprocessed tick.';
-comment on column schedule.due_at is 'When to process tick_at. A failure postpones it by a minute.';
+comment on column schedule.due_at is
+  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 comment on column schedule.last_job_id is 'The job enqueued for last_run_at.';
 comment on column schedule.last_skip_at is
@@ -2489,13 +2501,13 @@ create table schedule_owner (
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 comment on column schedule_owner.schedule is 'Name of the schedule.';
 comment on column schedule_owner.application is 'Name of the application.';
-comment on column schedule_owner.queues is 'Queues of the application; null if not given.';
+comment on column schedule_owner.queues is
+  'Queues of the application. If not given, null for a named one, and otherwise empty.';
 comment on column schedule_owner.digest is 'Hash of the declared definition.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
-  '_confirm_pruning advances that time during the rollout.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
 
 -- pruned_pause: the schedules that were paused when declare_schedules pruned them. Only an admin
 -- may end a pause, so a schedule that is created again with one of these names is paused.
@@ -2508,6 +2520,55 @@ comment on table pruned_pause is
   'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
 comment on column pruned_pause.schedule is 'Name of the schedule.';
 comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
+
+-- declared_schedule: the last worker that declared each schedule, and whether it is dormant.
+--
+-- A row applies only while its changed_at is that of the schedule. A schedule without such a row
+-- never becomes dormant. The row is locked before that of the schedule.
+create table declared_schedule (
+  schedule text collate "C" primary key,
+  changed_at timestamptz not null,
+  declared_at timestamptz not null,
+  instance text collate "C",
+  queues text[],
+  dormant_since timestamptz,
+  restart_until timestamptz
+);
+
+comment on table declared_schedule is
+  'Dormancy of schedules. Written by declare_schedules and report_schedules.';
+comment on column declared_schedule.schedule is 'Name of the schedule.';
+comment on column declared_schedule.changed_at is 'changed_at of the schedule as it was declared.';
+comment on column declared_schedule.declared_at is 'When declare_schedules last applied it.';
+comment on column declared_schedule.instance is 'The last worker that reported it, or null.';
+comment on column declared_schedule.queues is
+  'The queues that its last declarer served; null if they are unknown.';
+comment on column declared_schedule.dormant_since is 'When it became dormant, or null.';
+comment on column declared_schedule.restart_until is
+  'If it is declared again before this time, its dormant ticks count as missed ticks.';
+
+-- schedule_report: the schedules that each worker instance declares.
+--
+-- Only the instance updates its row. No changing column is indexed, so the updates are HOT.
+create table schedule_report (
+  instance text collate "C" primary key,
+  application text collate "C",
+  queues text[] not null,
+  schedules jsonb not null,
+  stopped boolean not null,
+  first_seen_at timestamptz not null,
+  silent_at timestamptz not null
+) with (fillfactor = 50);
+
+comment on table schedule_report is 'Written and pruned by report_schedules.';
+comment on column schedule_report.instance is 'Identifies one run of a worker.';
+comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+comment on column schedule_report.queues is 'Queue names and patterns that the worker serves.';
+comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
+comment on column schedule_report.stopped is 'Whether the last report was the final one.';
+comment on column schedule_report.first_seen_at is 'Time of the first report.';
+comment on column schedule_report.silent_at is
+  'When the worker stopped or will have missed three reports; infinity without regular reports.';
 
 -- queue_option: the settings that are given in `options` of create_queue and alter_queue.
 --
@@ -3890,6 +3951,7 @@ as $$
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
       ('ack_many', 'function', '{worker}', '0001', 'worker'),
@@ -4019,6 +4081,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
       ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -5415,6 +5478,7 @@ begin
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
     '_check_period(text,interval)',
+    '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
@@ -5427,7 +5491,9 @@ begin
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
     '_death_findings()',
+    '_declaration_items(schedule_declaration,jsonb[],boolean)',
     '_defer_reviews(bigint[])',
+    '_delete_dormant_schedules(text[])',
     '_delete_expired_history(regclass,date,integer)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
@@ -5499,15 +5565,18 @@ begin
     '_polling_period_end(timestamp with time zone)',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
+    '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
     '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
     '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_cancelled_job(done_job)',
     '_restore_dependents(bigint[])',
     '_restore_obstacle(done_job,bigint[])',
@@ -5515,7 +5584,9 @@ begin
     '_review_cancelled_jobs(bigint[],integer)',
     '_review_dependents(bigint[])',
     '_review_next_dependents(bigint,bigint,bigint)',
+    '_review_schedule(declared_schedule,boolean,timestamp with time zone)',
     '_review_within_budget(bigint[])',
+    '_revive_schedule(text)',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
@@ -5540,6 +5611,7 @@ begin
     '_try_advice_lock(bigint)',
     '_try_history_lock()',
     '_undo_crash(crash_count)',
+    '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
@@ -5554,10 +5626,14 @@ begin
     '_yield_slot_to_children(bigint)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
+    'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'declared_schedule',
     'discarded_job',
+    'dormant_schedules',
     'imported_job',
+    'schedule_report',
     'stopped_attempt']);
 end
 $$;
@@ -24421,6 +24497,20 @@ comment on column dedup_keys.job_id is
 comment on column dedup_keys.until is
   'End of the dedup window; null if the key is held for the life of the job.';
 
+-- dormant_schedules: the declared schedules that no live worker declares.
+create or replace view dormant_schedules as
+select s.name, s.queue, d.dormant_since
+from declared_schedule d
+join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+where d.dormant_since is not null;
+
+comment on view dormant_schedules is
+  'The schedules that enqueue no jobs because workers no longer declare them.';
+comment on column dormant_schedules.name is 'Schedule name.';
+comment on column dormant_schedules.queue is 'Queue name.';
+comment on column dormant_schedules.dormant_since is
+  'When the schedule became dormant. A sweep deletes it 30 days later.';
+
 -- schedules: schedules with their next and latest ticks.
 create or replace view schedules as
 select
@@ -24446,7 +24536,10 @@ select
   s.group_key,
   s.dedup_key,
   s.paused,
-  nullif(s.tick_at, 'infinity') as next_run_at,
+  case when not exists (
+    select from declared_schedule d
+    where d.schedule = s.name and d.changed_at = s.changed_at and d.dormant_since is not null)
+  then nullif(s.tick_at, 'infinity') end as next_run_at,
   s.last_run_at,
   s.last_job_id,
   s.last_skip_at,
@@ -24482,7 +24575,7 @@ comment on column schedules.retry_jitter is 'Range of the random factor applied 
 comment on column schedules.group_key is 'Group key; null if none.';
 comment on column schedules.dedup_key is 'Dedup key; ticks are skipped while a job holds it.';
 comment on column schedules.paused is 'Whether the schedule is paused.';
-comment on column schedules.next_run_at is 'Next tick; null while paused.';
+comment on column schedules.next_run_at is 'Next tick; null while paused or dormant.';
 comment on column schedules.last_run_at is 'Latest tick that enqueued a job.';
 comment on column schedules.last_job_id is 'Job enqueued at last_run_at.';
 comment on column schedules.last_skip_at is
@@ -25018,6 +25111,38 @@ $$;
 
 comment on function _check_schedule is 'Private: validates the name and the misfire and overlap options of a schedule.';
 
+-- _check_schedule_owner: rejects a definition that would replace the schedule of another named
+-- application.
+--
+-- Locks:  none. The caller has locked schedule_declaration.
+-- Raises: JQ004.
+create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select o.application
+    from schedule_owner o
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
+      and o.queues is null and o.application <> list.application
+      and o.digest <> _json_digest(definition)
+      and not exists (select from dormant_schedules d where d.name = s.name));
+begin
+  if other is not null then
+    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
+      using errcode = 'JQ004',
+        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
+          '--force-schedules, or call declare_schedules with force.', list.application);
+  end if;
+end
+$$;
+
+comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
+
 -- _check_schedule_runs: rejects a schedule that has no further tick.
 --
 -- Locks:  none.
@@ -25084,37 +25209,49 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
--- _confirm_pruning: records that an application has again applied a list without the schedules
--- that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.
+-- _declaration_items: returns the schedules of a list, and with a null definition those that its
+-- named application no longer lists.
 --
--- Locks:  the rows of schedule_owner that change. The caller has locked schedule_declaration.
+-- Locks:  none. The caller has locked schedule_declaration.
 -- Raises: nothing.
-create or replace function _confirm_pruning(
+-- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
+create or replace function _declaration_items(
   list schedule_declaration,
-  name_is_shared boolean,
-  clock timestamptz
+  definitions jsonb[],
+  name_is_shared boolean
 )
-returns void
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
+  awaits_dormancy boolean
+)
 language plpgsql
-volatile
+stable
 set search_path from current
 as $$
 begin
-  update schedule_owner o set changed_at = clock
-  where o.state = 'pruned' and o.changed_at < clock
-    and _is_same_application(list, o.application, o.queues)
-    and not exists (select from schedule s where s.name = o.schedule)
-    and exists (
-      select from schedule_declaration d
-      where d.application = o.application and o.schedule = any (d.schedules)
-        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
-        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
-        -- Under a shared name, a list without a common schedule belongs to another service.
-        and (not name_is_shared or d.schedules && list.schedules));
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned',
+    t.queues is not null and t.dormant_since is null
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and not name_is_shared
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join declared_schedule t on t.schedule = n.name
+  left join schedule s on s.name = n.name;
 end
 $$;
 
-comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
 
 -- _declaration_status: returns whether a list's outline is in force, and when the list was last
 -- replaced, if ever. The outline is everything except payloads and headers.
@@ -25166,72 +25303,43 @@ begin
   set (application, queues, digest, state, changed_at) = (
     excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
   where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
   return changed;
 end
 $$;
 
 comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
 
--- _earlier_version: finds the list in force that a list of schedules replaces, if unrelated
--- services may use its application's name. It also returns the schedules that the same service has
--- declared.
+-- _delete_dormant_schedules: deletes those of the named schedules that are dormant.
 --
--- Locks:  none. The caller has locked schedule_declaration.
+-- Locks:  their rows of declared_schedule and schedule (SKIP LOCKED); as _prune_schedule.
 -- Raises: nothing.
--- Notes:  The earlier version is the list with the most schedule names in common, and at least one.
---         The service's schedules are those of that list, and the undeclared ones of the lists
---         before it. A schedule that has moved to another list in force belongs to that list.
---         Payloads that differ at each start leave many replaced lists, which DISTINCT merges.
-create or replace function _earlier_version(
-  application text,
-  queues text[],
-  names text[],
-  out digest bytea,
-  out schedules text[]
-)
+create or replace function _delete_dormant_schedules(names text[])
+returns void
 language plpgsql
-stable
+volatile
 set search_path from current
 as $$
-#variable_conflict use_variable
+declare
+  dormant text;
 begin
-  with recursive lists as (
-    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
-      d.replaced_at is null as in_force
-    from schedule_declaration d
-    where d.application = application collate "C"
-      and coalesce(d.queues && queues collate "C", true)
-  ),
-  earlier as (
-    select l.digest, l.schedules
-    from lists l
-    where l.in_force and l.schedules && names collate "C"
-    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
-      cardinality(l.schedules), l.digest
-    limit 1
-  ),
-  related (name) as (
-    select unnest(names collate "C" || (select e.schedules from earlier e))
-    union
-    select unnest(l.schedules)
-    from related r
-    join lists l on not l.in_force and r.name = any (l.schedules)
-  )
-  select (select e.digest from earlier e), array(
-    select unnest(e.schedules) from earlier e
-    union
-    select o.schedule
-    from related r
-    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
-    except
-    select unnest(l.schedules)
-    from lists l
-    where l.in_force and l.digest not in (select e.digest from earlier e))
-  into digest, schedules;
+  for dormant in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.schedule = any (names collate "C") and d.dormant_since is not null
+    for update skip locked
+  loop
+    perform _prune_schedule(dormant, _now());
+    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
+    delete from schedule_owner o where o.schedule = dormant collate "C";
+  end loop;
 end
 $$;
 
-comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
+comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
 
 -- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
 --
@@ -25432,6 +25540,14 @@ declare
   new_job_id bigint;
   enqueued bigint := 0::bigint;
 begin
+  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
+  if exists (
+    select from declared_schedule d
+    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
+  then
+    update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
+    return enqueued;
+  end if;
   if tick < until - due.misfire_window then
     tick := _next_tick(
       due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
@@ -25507,13 +25623,7 @@ as $$
 declare
   cutoff constant timestamptz := clock - interval '30 days';
 begin
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < cutoff
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
+  delete from schedule_declaration d where d.replaced_at < cutoff;
   delete from schedule_owner o
   where o.state = 'pruned' and o.changed_at < cutoff;
 end
@@ -25703,7 +25813,7 @@ comment on function _next_due is 'Private: returns when the next schedule of a q
 
 -- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
 --
--- Locks:  the row of schedule, then that of schedule_owner.
+-- Locks:  the rows of declared_schedule, schedule and schedule_owner, in that order.
 -- Raises: nothing.
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
@@ -25714,6 +25824,7 @@ as $$
 declare
   pruned schedule;
 begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
   delete from schedule s using schedule_owner o
   where s.name = schedule_name collate "C" and o.schedule = s.name
     -- A direct call may have replaced the schedule while the caller waited for an earlier row.
@@ -25733,17 +25844,16 @@ $$;
 
 comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
 
--- _record_declaration: puts a list in force, and marks the lists that it replaces. `changed` names
+-- _put_list_in_force: puts a list in force, and marks the lists that it replaces. `changed` names
 -- the schedules that it has changed.
 --
 -- Locks:  the rows that change. The caller has locked schedule_declaration.
 -- Raises: nothing.
-create or replace function _record_declaration(
+create or replace function _put_list_in_force(
   list schedule_declaration,
   changed text[],
   was_in_force boolean,
   name_is_shared boolean,
-  earlier_digest bytea,
   clock timestamptz
 )
 returns void
@@ -25761,17 +25871,10 @@ begin
   update schedule_declaration d set replaced_at = clock
   where d.replaced_at is null
     and (d.application, d.digest) <> (list.application, list.digest)
-    and case
-      -- The name of an application may differ between two versions of its code, so a list under
-      -- any name is replaced if one of its schedules has changed.
-      when d.schedules && changed collate "C" then true
-      when not _is_same_application(list, d.application, d.queues) then false
-      -- The lists of other services with this name stay in force. An empty list has no schedule by
-      -- which to recognize its service, so any list with schedules replaces it.
-      when name_is_shared
-        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
-      else true
-    end;
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
 
   insert into schedule_declaration as d values (list.*)
   on conflict on constraint schedule_declaration_pkey do update
@@ -25780,7 +25883,48 @@ begin
 end
 $$;
 
-comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+-- _revive_schedule: lets a schedule fire again if it is dormant.
+--
+-- Locks:  the row of declared_schedule, then that of schedule, if it is dormant.
+-- Raises: nothing.
+create or replace function _revive_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  dormant declared_schedule;
+  revived schedule;
+begin
+  select * into dormant from declared_schedule d
+  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
+  for update;
+  if not found then
+    return;
+  end if;
+  update declared_schedule d set dormant_since = null, restart_until = null
+  where d.schedule = dormant.schedule;
+  select * into revived from schedule s
+  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
+  for update;
+  if not found then
+    return;
+  end if;
+  if clock >= dormant.restart_until and revived.tick_at < clock then
+    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
+  end if;
+  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
+  where s.name = revived.name;
+  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
+  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
+end
+$$;
+
+comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
 
 -- _rollout_period: returns the time for which a replaced list of schedules cannot return.
 --
@@ -25833,48 +25977,6 @@ $$;
 
 comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
--- _schedules_to_declare: returns the schedules of a list, and with a null definition those that its
--- application no longer lists.
---
--- Locks:  none. The caller has locked schedule_declaration.
--- Raises: nothing.
--- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
-create or replace function _schedules_to_declare(
-  list schedule_declaration,
-  definitions jsonb[],
-  name_is_shared boolean,
-  own_schedules text[]
-)
-returns table (
-  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query
-  select n.name, n.definition, o.digest, s.name is not null,
-    s.changed_at <> o.changed_at and o.state <> 'pruned'
-  from (
-    select (d ->> 'name') collate "C", d from unnest(definitions) d
-    union all
-    select o.schedule, null
-    from schedule_owner o
-    -- A schedule that a direct call has changed no longer belongs to the application.
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where _is_same_application(list, o.application, o.queues)
-      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
-      and o.state <> 'pruned'
-      and o.schedule <> all (list.schedules)
-  ) n (name, definition)
-  left join schedule_owner o on o.schedule = n.name
-  left join schedule s on s.name = n.name;
-end
-$$;
-
-comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
-
 -- _tick_after_change: returns the first tick of a schedule whose timing has changed.
 --
 -- Locks:  none.
@@ -25913,8 +26015,8 @@ comment on function _tick_headers is 'Private: adds the schedule name and the ti
 -- declare_schedules: makes the schedules of an application match a list, unless the list is older.
 --
 -- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
---         order, each before its row of schedule_owner.
--- Raises: as schedule; 22023; 25001 above READ COMMITTED.
+--         order, each after its row of declared_schedule and before that of schedule_owner.
+-- Raises: as schedule and _check_schedule_owner; 22023; 25001 above READ COMMITTED.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -25930,24 +26032,25 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  -- Unrelated services may use the same default name.
-  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  -- Unrelated services may use the same default name, and all Django projects do.
+  name_is_shared constant boolean :=
+    starts_with(application collate "C", 'default:') or application = 'django';
   list schedule_declaration;
+  owner schedule_declaration;
   clock timestamptz;
   status record;
   refused boolean;
-  earlier_digest bytea;
-  own_schedules text[];
   item record;
   changed text[] := array[]::text[];
 begin
   -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if name_is_shared then
-    application := substr(application, length('default:') + 1);
-  end if;
-  list := _new_declaration(application, schedules, queues);
+  list := _new_declaration(
+    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
+  -- In schedule_owner, null queues identify a named application.
+  owner := list;
+  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
 
   -- Decide whether it applies. Code has no version that the database could compare, so lists are
   -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
@@ -25957,37 +26060,28 @@ begin
   status := _declaration_status(list);
   refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
 
-  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
-  -- replaces another list only in order to prune, and only if no second one is in force.
-  if name_is_shared and prune and list.schedules = '{}' then
-    select count(*) > 1 into name_is_shared
-    from schedule_declaration d
-    where _is_same_application(list, d.application, d.queues)
-      and d.replaced_at is null and d.schedules <> '{}';
-  end if;
-  if name_is_shared then
-    select e.digest, e.schedules into earlier_digest, own_schedules
-    from _earlier_version(list.application, list.queues, list.schedules) e;
-  end if;
-
   -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    select * from _declaration_items(list, schedules, name_is_shared) s
     order by s.name collate "C"
   loop
     name := item.name;
-    if refused then
+    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
+    if refused and (item.present or item.declared_digest is not null) then
       outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
+      if not name_is_shared and force is not true then
+        perform _check_schedule_owner(list, item.definition);
+      end if;
       outcome := case
-        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when not _declare_schedule(owner, item.definition) then 'unchanged'
         when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
         when status.in_force then 'payload updated'
         else 'updated' end;
-    elsif prune then
+    elsif prune and not item.awaits_dormancy then
       continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
@@ -26003,9 +26097,7 @@ begin
 
   -- Record the list, or its refusal if it would have changed a schedule.
   if not refused then
-    perform _record_declaration(
-      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
-    perform _confirm_pruning(list, name_is_shared, clock);
+    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -26027,28 +26119,31 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
   it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no schedule.
+  hour ago. The call changes no existing schedule.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
 
 Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
 can undo a change of only those values. A schedule that `schedule` created or last changed is never
 pruned.
 
-Replaced lists are remembered for 30 days. A Python worker without an application name uses
-`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
+one declares, unless it is dormant or the other passed `queues`. A worker also calls
+`report_schedules`, so that its schedules stop when they are removed.
 
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
-    unrelated services may also use. Two lists then belong to one application only if they have a
-    schedule name in common. An empty list prunes only if a single application uses that name.
+    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
+    `undeclared` or `pruned`.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
   queues: The queues of the application, or null. Applications with the same name are distinct if
     both pass `queues` and have none in common. The array must not be empty.
-  prune: Whether to delete the schedules that are no longer listed.
-  force: Whether to apply a list that was replaced less than an hour ago.
+  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
+    must also be dormant.
+  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
+    schedules of other applications.
 
-Errors: JQ001, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
 
 Example:
   select name, outcome
@@ -26275,11 +26370,12 @@ $comment$;
 
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  the schedule's row, if it changes; waits for a tick in progress.
+-- Locks:  its row of declared_schedule, if any; the schedule's row, if it changes; waits for a tick
+--         in progress.
 -- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
 --         40001 above READ COMMITTED if the schedule changed after the snapshot.
--- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
---         and writes nothing, so every deployment can repeat it.
+-- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call
+--         leaves the schedule's row alone, so every deployment can repeat it.
 --         If the timing is unchanged, the next tick is kept, even if overdue.
 --         The row is updated in place, so that a statement that waits for it finds it afterwards.
 create or replace function schedule(
@@ -26344,6 +26440,10 @@ begin
       using errcode = '22023';
   end if;
   options := nullif(jsonb_strip_nulls(options), '{}');
+
+  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
+  perform _revive_schedule(name);
+  delete from declared_schedule d where d.schedule = name collate "C";
 
   select * into before from schedule s where s.name = schedule.name collate "C";
   if before.every is distinct from _fixed_interval(every) then
@@ -26501,6 +26601,7 @@ declare
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
+  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
   delete from schedule s where s.name = unschedule.name collate "C";
   existed := found;
   delete from pruned_pause p where p.schedule = unschedule.name collate "C";
@@ -35668,6 +35769,306 @@ $$;
 
 comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
+-- _record_declarer: makes a worker the last declarer of the schedules that have no live one.
+--
+-- Locks:  the rows of declared_schedule and schedule that change (SKIP LOCKED). The worker's next
+--         report handles the skipped ones.
+-- Raises: nothing.
+create or replace function _record_declarer(report schedule_report, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+  taken text;
+begin
+  for taken in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where report.schedules ? d.schedule
+      and (d.dormant_since is not null or not exists (
+        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
+    for update skip locked
+  loop
+    perform _revive_schedule(taken);
+    update declared_schedule d set instance = report.instance, queues = report.queues
+    where d.schedule = taken collate "C";
+  end loop;
+
+  -- Workers of earlier releases did not report their schedules. A worker of the same application
+  -- supplies the queues, unless they were stored. A default name must also match by its queue.
+  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
+  from schedule_owner o
+  where o.schedule = d.schedule and d.schedule = any (array(
+    select u.schedule
+    from declared_schedule u
+    join schedule_owner w on w.schedule = u.schedule
+    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
+    where u.queues is null and u.declared_at < clock - report_delay
+      and w.application = report.application
+      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
+    for update of u skip locked));
+end
+$$;
+
+comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
+
+-- _restart_period: returns how long a schedule that becomes dormant keeps its ticks, in case its
+-- workers are only restarting.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _restart_period(
+  declared declared_schedule,
+  declarer_is_silent boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- A named application has declared a list without it, so this is no restart.
+  if exists (
+    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
+  then
+    return interval '0';
+  end if;
+
+  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
+  -- not repeat its ticks. The period is not zero, because two services may have one default name.
+  if exists (
+    select from schedule_report r
+    join schedule_owner o on o.application = r.application and not r.schedules ? o.schedule
+    join schedule added on added.name = o.schedule
+    join schedule s on s.name = declared.schedule and s.queue = added.queue
+    where r.instance = declared.instance
+      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
+  then
+    return interval '10 seconds';
+  end if;
+
+  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
+end
+$$;
+
+comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+
+-- _review_schedule: decides whether a schedule is dormant, after its last declarer has stopped or
+-- become silent. With prune, it deletes a dormant schedule.
+--
+-- Locks:  the row of declared_schedule, if it changes (SKIP LOCKED); as _revive_schedule and
+--         _delete_dormant_schedules.
+-- Raises: nothing.
+-- Notes:  A restart looks like a removal if another service serves the same queues. The schedule
+--         therefore stops at once, but keeps its ticks until restart_until.
+create or replace function _review_schedule(
+  declared declared_schedule,
+  prune boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declarers record;
+begin
+  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
+  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
+  into declarers
+  from (
+    select r.silent_at from schedule_report r
+    where not r.stopped and r.schedules ? declared.schedule
+    union all
+    -- A worker that started later would have revived the schedule by declaring it.
+    select u.silent_at from _unreported_declarers(declared) u
+    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
+  ) w;
+
+  if declarers.any_live then
+    perform _revive_schedule(s.name)
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where d.schedule = declared.schedule and d.dormant_since is not null
+    for update skip locked;
+    return;
+  end if;
+
+  if declared.dormant_since is null and not exists (
+    select from unnest(declared.queues) q
+    where not exists (
+      -- A worker without regular reports may have crashed long ago.
+      select from schedule_report r
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q)))
+  then
+    update declared_schedule d
+    set dormant_since = clock,
+      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
+    where d.schedule = (
+      -- A worker may have declared the schedule since the caller read the row.
+      select u.schedule from declared_schedule u
+      where u.schedule = declared.schedule and u is not distinct from declared
+      for update skip locked);
+  end if;
+
+  if prune and (not declarers.any_left or declared.restart_until <= clock) then
+    perform _delete_dormant_schedules(array[declared.schedule]);
+  end if;
+end
+$$;
+
+comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+
+-- _unreported_declarers: returns the workers that may declare a schedule without reporting it, and
+-- have not stopped.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _unreported_declarers(declared declared_schedule)
+returns setof worker_report
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select w.*
+  from worker_report w
+  where not w.stopped
+    and not exists (select from schedule_report r where r.instance = w.instance)
+    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
+    and (declared.instance is null
+      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
+end
+$$;
+
+comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
+
+-- report_schedules: records the schedules that a worker declares, and updates their dormancy.
+--
+-- Locks:  the instance's row of schedule_report; old rows (SKIP LOCKED); as _record_declarer and
+--         _review_schedule.
+-- Raises: 22023; 25001 above READ COMMITTED.
+create or replace function report_schedules(
+  instance text,
+  queues text[],
+  schedules jsonb[] default null,
+  application text default null,
+  prune boolean default false,
+  stopped boolean default false,
+  every interval default '10 seconds'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  silent_at timestamptz;
+  report schedule_report;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_schedules');
+  end if;
+  if not coalesce(length(instance) <= 200, false) then
+    raise exception 'instance must have at most 200 characters' using errcode = '22023';
+  elsif num_nulls(prune, stopped) > 0 then
+    raise exception 'prune and stopped must not be null' using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
+    raise exception 'each schedule must be an object with a name' using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _require_read_committed('report_schedules');
+  silent_at := case
+    when stopped then clock else coalesce(clock + 3.5 * _fixed_interval(every), 'infinity') end;
+
+  if schedules is null then
+    update schedule_report r set stopped = stopped, silent_at = silent_at
+    where r.instance = instance collate "C"
+    returning r.* into report;
+    if not found then
+      return false;
+    end if;
+  else
+    delete from schedule_report r
+    where r.instance = any (array(
+      select o.instance from schedule_report o
+      where o.silent_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+      limit 1000
+      for update skip locked));
+    insert into schedule_report as r
+    select instance, regexp_replace(application collate "C", '^default:', ''), queues,
+      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
+      stopped, clock, silent_at
+    from unnest(schedules) s
+    on conflict on constraint schedule_report_pkey do update
+    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
+      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    returning r.* into report;
+  end if;
+
+  perform _record_declarer(report, clock);
+  perform _review_schedule(d, prune, clock)
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where not exists (
+      select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
+    -- A review reads all reports, so each worker does those of its own queues.
+    and exists (select from unnest(d.queues) q where _serves_queue(report.queues, q));
+  return true;
+end
+$$;
+
+comment on function report_schedules is $comment$
+Records which schedules a worker declares, so that the removed ones become dormant.
+
+Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list.
+
+A declared schedule becomes dormant when no live worker declares it, although each queue of its last
+declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
+declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+
+A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
+So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
+an hour if a worker that declares it was silent. That period is 10 seconds if its application has
+just added another schedule to the queue, and zero if a named application has removed it.
+
+Arguments:
+  instance: Identifies one run of the worker, as in `report_worker`.
+  queues: The queue names and patterns that the worker serves.
+  schedules: The worker's schedules, as in `declare_schedules`, even if they were refused. Null
+    keeps the list, the queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null. The schedules of
+    that application which no worker has reported can then become dormant too.
+  prune: Whether to delete the dormant schedules whose last declarer served one of the queues. A
+    silent worker delays that by an hour.
+  stopped: True in the worker's last call.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker's schedules stay
+    declared until it reports its stop, and it makes no other schedule dormant.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_schedules(
+    'worker-1', array['emails'],
+    array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- t
+$comment$;
+
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
@@ -38434,6 +38835,8 @@ as $$
       '(queue_id, dead_until, writer)'),
     ('death_count_pkey', 'death_count', 'primary',
       '(queue, minute, xact)'),
+    ('declared_schedule_pkey', 'declared_schedule', 'primary',
+      '(schedule)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
@@ -38580,6 +38983,8 @@ as $$
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
       '(schedule)'),
+    ('schedule_report_pkey', 'schedule_report', 'primary',
+      '(instance)'),
     ('step_failure_pkey', 'step_failure', 'primary',
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
@@ -38999,7 +39404,8 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
+          'schedule_report']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -40274,6 +40680,8 @@ begin
       where o.schedule = any (names)
         or o.state = 'pruned' and o.queues && queues
           and not exists (select from schedule s where s.name = o.schedule)),
+    'declared_schedule', array(
+      select d::text from declared_schedule d where d.schedule = any (names)),
     'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
     'schedule_declaration', array(
       select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
@@ -40814,6 +41222,9 @@ begin
       using errcode = 'JQ004', detail = format('schedule "%s"', taken),
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
+  delete from declared_schedule d where d.schedule = any (names);
+  insert into declared_schedule
+  select (r::declared_schedule).* from jsonb_array_elements_text(exported -> 'declared_schedule') r;
   insert into schedule select * from unnest(moved);
   -- A DELETE on the view schedules leaves the options behind.
   delete from schedule_option o where o.schedule = any (names);
@@ -43737,6 +44148,10 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  perform _delete_dormant_schedules(array(
+    select d.name from dormant_schedules d
+    where d.dormant_since < _now() - interval '30 days'
+    limit n));
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
@@ -43778,7 +44193,8 @@ Returns a count for each of these tasks. Later versions may add tasks.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
 that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
-of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
+of other jobs, samples the backlogs for `queue_series`, deletes the schedules that have been dormant
+for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
   n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
@@ -44730,53 +45146,6 @@ return format('To list the jobs, run: select * from %I.find_jobs(%L);', current_
 
 comment on function _listing_hint is 'Private: returns the end of a hint, which lists the jobs that a finding concerns.';
 
--- _missing_schedules: returns the pruned schedules that a rollback has not restored.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  An old worker is refused in a rollout too. After a rollback, however, no worker has
---         applied the new list since the refusal, and those that did apply it have stopped.
---         A declaration does not name its worker, so the time of the first report identifies it.
-create or replace function _missing_schedules(clock timestamptz)
-returns table (name text, application text, refused_at timestamptz)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-begin
-  return query
-  select o.schedule, o.application, max(d.refused_at)
-  from schedule_owner o
-  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
-  -- A named application passes no queues, so its remaining schedules supply them.
-  cross join lateral (
-    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
-  ) known (queues)
-  where o.state = 'pruned'
-    and not exists (select from schedule s where s.name = o.schedule)
-    -- Until then, the rollout may still replace the refused worker.
-    and d.replaced_at <= clock - _rollout_period()
-    -- changed_at is the time at which a worker last applied the new list.
-    and d.refused_at > o.changed_at
-    and (
-      -- Of the workers that started since the rollout began, only later ones are still running.
-      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
-        -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. A declaration stored before release 0009 has not advanced changed_at.
-        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
-      from workers w
-      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
-        and (known.queues is null
-          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
-  group by o.schedule, o.application;
-end
-$$;
-
-comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
-
 -- _notify_findings: returns doctor's finding about sessions that keep waiting for the lock of
 -- NOTIFY.
 --
@@ -45198,7 +45567,8 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null and not _is_paused_by_import(s) or target.is_missing;
+  where (s.last_error is not null and not _is_paused_by_import(s) or target.is_missing)
+    and not exists (select from dormant_schedules d where d.name = s.name);
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
@@ -45212,13 +45582,32 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    format('If another service declares it, give each service its own application name. If it '
-      'was removed on purpose, start a worker with --prune-schedules, or run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    format('This is expected while workers of the earlier release run. If it remains and was '
+      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared';
+  where o.state = 'undeclared'
+    and not exists (select from dormant_schedules d where d.name = s.name);
+
+  return query
+  select 'info', 'dormant schedule', format('schedule "%s"', d.name),
+    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
+      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+  from dormant_schedules d;
+
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
+    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
+    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
+      'rollout. Keep the payload constant.'
+  from schedule_report r
+  cross join lateral jsonb_each_text(r.schedules) e
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and r.first_seen_at <= clock - _rollout_period()
+  group by e.key
+  having count(distinct e.value) > 1;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
@@ -45245,13 +45634,6 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
-
-  return query
-  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
-    format('application "%s" pruned it, and a worker that declares it was refused at %s',
-      m.application, m.refused_at),
-    'Restart one worker of the application. Its schedules are no longer refused.'
-  from _missing_schedules(clock) m;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
@@ -45293,6 +45675,7 @@ as $$
     then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
       _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
     end
+    and s.due_at < 'infinity'
 $$;
 
 comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
@@ -50882,6 +51265,55 @@ begin
 end
 $$;
 
+create or replace function _earlier_version(
+  application text,
+  queues text[],
+  names text[],
+  out digest bytea,
+  out schedules text[]
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+begin
+  with recursive lists as (
+    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
+      d.replaced_at is null as in_force
+    from schedule_declaration d
+    where d.application = application collate "C"
+      and coalesce(d.queues && queues collate "C", true)
+  ),
+  earlier as (
+    select l.digest, l.schedules
+    from lists l
+    where l.in_force and l.schedules && names collate "C"
+    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
+      cardinality(l.schedules), l.digest
+    limit 1
+  ),
+  related (name) as (
+    select unnest(names collate "C" || (select e.schedules from earlier e))
+    union
+    select unnest(l.schedules)
+    from related r
+    join lists l on not l.in_force and r.name = any (l.schedules)
+  )
+  select (select e.digest from earlier e), array(
+    select unnest(e.schedules) from earlier e
+    union
+    select o.schedule
+    from related r
+    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
+    except
+    select unnest(l.schedules)
+    from lists l
+    where l.in_force and l.digest not in (select e.digest from earlier e))
+  into digest, schedules;
+end
+$$;
+
 create or replace function _enforce_group_limits(
   target queue,
   states group_state[],
@@ -52020,6 +52452,48 @@ begin
 end
 $$;
 
+create or replace function _record_declaration(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  earlier_digest bytea,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    and case
+      -- The name of an application may differ between two versions of its code, so a list under
+      -- any name is replaced if one of its schedules has changed.
+      when d.schedules && changed collate "C" then true
+      when not _is_same_application(list, d.application, d.queues) then false
+      -- The lists of other services with this name stay in force. An empty list has no schedule by
+      -- which to recognize its service, so any list with schedules replaces it.
+      when name_is_shared
+        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
+      else true
+    end;
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
 create or replace function _record_failed_attempts(
   ids bigint[],
   indexes integer[],
@@ -52069,6 +52543,40 @@ language sql
 volatile
 return _set_next_maintenance(queue_id, 0);
 
+create or replace function _schedules_to_declare(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean,
+  own_schedules text[]
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned'
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
 create or replace function _warn_of_months(what text, period interval, remedy text)
 returns void
 language plpgsql
@@ -52083,6 +52591,69 @@ begin
           period, trim_scale(round(extract(epoch from period) / 86400, 2))),
         hint = remedy;
   end if;
+end
+$$;
+
+create or replace function _confirm_pruning(
+  list schedule_declaration,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  update schedule_owner o set changed_at = clock
+  where o.state = 'pruned' and o.changed_at < clock
+    and _is_same_application(list, o.application, o.queues)
+    and not exists (select from schedule s where s.name = o.schedule)
+    and exists (
+      select from schedule_declaration d
+      where d.application = o.application and o.schedule = any (d.schedules)
+        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
+        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
+        -- Under a shared name, a list without a common schedule belongs to another service.
+        and (not name_is_shared or d.schedules && list.schedules));
+end
+$$;
+
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  -- A named application passes no queues, so its remaining schedules supply them.
+  cross join lateral (
+    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
+  ) known (queues)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
+        and (known.queues is null
+          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
+  group by o.schedule, o.application;
 end
 $$;
 
@@ -52181,6 +52752,8 @@ comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies
 
 comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
 
+comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
+
 comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
@@ -52215,11 +52788,19 @@ comment on function _option_keys is 'Private: returns one row for each key that 
 
 comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
 
+comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
 comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
 
 comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
 
+comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+
 comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
+
+comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+
+comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
 
 comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
 

@@ -31,7 +31,8 @@ FEATURES = {
         postponed_job passed_over""",
     "Trees and dependencies": "link",
     "Steps, waits and signals": "job_step job_wait step_failure",
-    "Schedules": "schedule schedule_option schedule_owner schedule_declaration pruned_pause",
+    "Schedules": "schedule schedule_option schedule_owner schedule_declaration pruned_pause"
+    " declared_schedule schedule_report",
     "Topics": "subscription remote_subscription",
     "Monitoring": "worker_report queue_minute task_minute death_count",
     "Sweeps and failover": "last_sweep sweep_cursor epoch timeline lost_ids",

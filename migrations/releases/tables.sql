@@ -697,6 +697,26 @@ create table pruned_pause (
   queue text collate "C" not null
 );
 
+create table declared_schedule (
+  schedule text collate "C" primary key,
+  changed_at timestamptz not null,
+  declared_at timestamptz not null,
+  instance text collate "C",
+  queues text[],
+  dormant_since timestamptz,
+  restart_until timestamptz
+);
+
+create table schedule_report (
+  instance text collate "C" primary key,
+  application text collate "C",
+  queues text[] not null,
+  schedules jsonb not null,
+  stopped boolean not null,
+  first_seen_at timestamptz not null,
+  silent_at timestamptz not null
+) with (fillfactor = 50);
+
 create table queue_option (
   queue_id bigint not null,
   name text collate "C" not null,

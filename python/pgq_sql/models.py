@@ -447,7 +447,7 @@ class ScheduleState:
     dedup_key: str | None
     paused: bool
     next_run_at: datetime | None
-    """None while the schedule is paused."""
+    """None while the schedule is paused or dormant."""
     last_run_at: datetime | None
     last_job_id: int | None
     last_skip_at: datetime | None
@@ -455,6 +455,8 @@ class ScheduleState:
     changed_at: datetime
     options: dict[str, Any]
     """The JSON values of the view `schedule_options`."""
+    dormant_since: datetime | None = None
+    """When workers stopped declaring the schedule, or None if it is not dormant."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -103,7 +103,8 @@ comment on column schedule.payload is 'Payload of each job.';
 comment on column schedule.changed_at is 'Database time of creation or of the last change.';
 comment on column schedule.paused is 'Whether the schedule is paused; tick_at is then infinity.';
 comment on column schedule.tick_at is 'The first unprocessed tick.';
-comment on column schedule.due_at is 'When to process tick_at. A failure postpones it by a minute.';
+comment on column schedule.due_at is
+  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 comment on column schedule.last_job_id is 'The job enqueued for last_run_at.';
 comment on column schedule.last_skip_at is

@@ -12,10 +12,10 @@ create table schedule_owner (
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 comment on column schedule_owner.schedule is 'Name of the schedule.';
 comment on column schedule_owner.application is 'Name of the application.';
-comment on column schedule_owner.queues is 'Queues of the application; null if not given.';
+comment on column schedule_owner.queues is
+  'Queues of the application. If not given, null for a named one, and otherwise empty.';
 comment on column schedule_owner.digest is 'Hash of the declared definition.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
-  '_confirm_pruning advances that time during the rollout.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';

@@ -23,7 +23,10 @@ select
   s.group_key,
   s.dedup_key,
   s.paused,
-  nullif(s.tick_at, 'infinity') as next_run_at,
+  case when not exists (
+    select from declared_schedule d
+    where d.schedule = s.name and d.changed_at = s.changed_at and d.dormant_since is not null)
+  then nullif(s.tick_at, 'infinity') end as next_run_at,
   s.last_run_at,
   s.last_job_id,
   s.last_skip_at,
@@ -59,7 +62,7 @@ comment on column schedules.retry_jitter is 'Range of the random factor applied 
 comment on column schedules.group_key is 'Group key; null if none.';
 comment on column schedules.dedup_key is 'Dedup key; ticks are skipped while a job holds it.';
 comment on column schedules.paused is 'Whether the schedule is paused.';
-comment on column schedules.next_run_at is 'Next tick; null while paused.';
+comment on column schedules.next_run_at is 'Next tick; null while paused or dormant.';
 comment on column schedules.last_run_at is 'Latest tick that enqueued a job.';
 comment on column schedules.last_job_id is 'Job enqueued at last_run_at.';
 comment on column schedules.last_skip_at is

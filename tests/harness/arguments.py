@@ -29,6 +29,7 @@ VALID = {
     "topic": "'a.b'",
     "name": "'s'",
     "application": "'a'",
+    "instance": "'i'",
     "schedules": """array['{"name": "s", "queue": "q", "cron": "@daily"}']::jsonb[]""",
     "external_id": "'e'",
     "dedup_key": "'k'",
@@ -37,7 +38,11 @@ VALID = {
 }
 
 # Optional arguments without which these functions reject every call.
-EXTRA_ARGUMENTS = {"schedule": {"cron": "'@daily'"}, "next_runs": {"cron": "'@daily'"}}
+EXTRA_ARGUMENTS = {
+    "schedule": {"cron": "'@daily'"},
+    "next_runs": {"cron": "'@daily'"},
+    "report_schedules": {"schedules": VALID["schedules"]},
+}
 
 UNUSUAL = {
     "text": [

@@ -6,7 +6,8 @@ begin
     {mark, comment}, {throttle, comment}, {group_throttle, comment},
     {queue, share row exclusive}, {given_retry_limit, comment},
     {crash_count, comment}, {stopped_attempt, comment}, {stopping_lease, comment},
-    {jobs, comment}, {queues, comment}}');
+    {jobs, comment}, {queues, comment}, {schedules, access exclusive}, {schedule, comment},
+    {schedule_owner, comment}}');
 end $$;
 
 -- Release 0012 would never delete the recovery cursors, which have the lowest ids.
@@ -66,5 +67,12 @@ begin
   where not exists (select from job_retention r where r.job_id = p.job_id) and not _is_subscriber();
 end $$;
 
+-- Release 0012 could never revive a dormant schedule, and stores no empty queues.
+do $$
+begin
+  perform _revive_schedule(d.name) from dormant_schedules d where not _is_subscriber();
+  update schedule_owner o set queues = null where o.queues = '{}' and not _is_subscriber();
+end $$;
+
 -- At the next downgrade.
-drop table if exists imported_job;
+drop table if exists imported_job, declared_schedule, schedule_report;

@@ -8,7 +8,8 @@ begin
     {done_job_legacy, exclusive}, {mark, comment}, {throttle, comment},
     {group_throttle, comment}, {queue, share row exclusive}, {given_retry_limit, comment},
     {crash_count, comment}, {stopped_attempt, comment}, {stopping_lease, comment},
-    {jobs, comment}, {queues, comment}}');
+    {jobs, comment}, {queues, comment}, {schedules, access exclusive}, {schedule, comment},
+    {schedule_owner, comment}}');
 end $$;
 
 -- A downgrade keeps this table for running calls, so it may exist.
@@ -21,6 +22,26 @@ create table if not exists imported_job (
 );
 create index if not exists imported_job_copy on imported_job (job_id);
 
+-- A downgrade keeps these tables too.
+create table if not exists declared_schedule (
+  schedule text collate "C" primary key,
+  changed_at timestamptz not null,
+  declared_at timestamptz not null,
+  instance text collate "C",
+  queues text[],
+  dormant_since timestamptz,
+  restart_until timestamptz
+);
+create table if not exists schedule_report (
+  instance text collate "C" primary key,
+  application text collate "C",
+  queues text[] not null,
+  schedules jsonb not null,
+  stopped boolean not null,
+  first_seen_at timestamptz not null,
+  silent_at timestamptz not null
+) with (fillfactor = 50);
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
@@ -28,7 +49,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on imported_job to %s',
+      'grant select on imported_job, declared_schedule, schedule_report to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x
@@ -65,6 +86,24 @@ do $$ begin perform _move_legacy_history(); end $$;
 
 -- After a downgrade, a purge has left these rows, and no import could restore its jobs.
 delete from imported_job where not _is_subscriber();
+
+-- The schedules that earlier releases declared can become dormant. Empty queues now tell the
+-- default names that were stored without queues from those of named applications.
+do $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  delete from schedule_report where true;
+  delete from declared_schedule where true;
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, s.changed_at
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at;
+  -- One Django project marked the schedules of all others as undeclared.
+  update schedule_owner o set queues = '{}', state = replace(o.state, 'undeclared', 'declared')
+  where o.queues is null and (o.application = 'django' or starts_with(o.application, 'worker of '));
+end $$;
 
 -- Only an installation that had a queue under release 0002 can have these rows.
 do $$

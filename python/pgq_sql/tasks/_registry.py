@@ -86,8 +86,8 @@ class Tasks(_Registry[S]):
     If it raises an exception, nothing is enqueued, so it must work outside a request. A tree uses
     the function of its root. Schedules and the client's methods do not use it.
 
-    `application` names the owner of the schedules. Without it, two `Tasks` objects are versions of
-    one application only if they have a module name, a queue and a schedule name in common.
+    `application` names the owner of the schedules. A worker refuses to start if it would change a
+    schedule of another named application.
 
     `lifespan` is a function that returns a sync or async context manager, whose value `state`
     returns. If it requires an argument, it receives this object. Each process that runs tasks

@@ -24,7 +24,8 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null and not _is_paused_by_import(s) or target.is_missing;
+  where (s.last_error is not null and not _is_paused_by_import(s) or target.is_missing)
+    and not exists (select from dormant_schedules d where d.name = s.name);
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
@@ -38,13 +39,32 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    format('If another service declares it, give each service its own application name. If it '
-      'was removed on purpose, start a worker with --prune-schedules, or run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    format('This is expected while workers of the earlier release run. If it remains and was '
+      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared';
+  where o.state = 'undeclared'
+    and not exists (select from dormant_schedules d where d.name = s.name);
+
+  return query
+  select 'info', 'dormant schedule', format('schedule "%s"', d.name),
+    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
+      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+  from dormant_schedules d;
+
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
+    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
+    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
+      'rollout. Keep the payload constant.'
+  from schedule_report r
+  cross join lateral jsonb_each_text(r.schedules) e
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and r.first_seen_at <= clock - _rollout_period()
+  group by e.key
+  having count(distinct e.value) > 1;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
@@ -71,13 +91,6 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
-
-  return query
-  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
-    format('application "%s" pruned it, and a worker that declares it was refused at %s',
-      m.application, m.refused_at),
-    'Restart one worker of the application. Its schedules are no longer refused.'
-  from _missing_schedules(clock) m;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),

@@ -17,4 +17,5 @@ as $$
     then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
       _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
     end
+    and s.due_at < 'infinity'
 $$;

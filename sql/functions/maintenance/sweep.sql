@@ -48,6 +48,10 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  perform _delete_dormant_schedules(array(
+    select d.name from dormant_schedules d
+    where d.dormant_since < _now() - interval '30 days'
+    limit n));
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
@@ -89,7 +93,8 @@ Returns a count for each of these tasks. Later versions may add tasks.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
 that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
-of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
+of other jobs, samples the backlogs for `queue_series`, deletes the schedules that have been dormant
+for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
   n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,

@@ -19,6 +19,9 @@ begin
   set (application, queues, digest, state, changed_at) = (
     excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
   where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
   return changed;
 end
 $$;

@@ -24,6 +24,14 @@ declare
   new_job_id bigint;
   enqueued bigint := 0::bigint;
 begin
+  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
+  if exists (
+    select from declared_schedule d
+    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
+  then
+    update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
+    return enqueued;
+  end if;
   if tick < until - due.misfire_window then
     tick := _next_tick(
       due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');

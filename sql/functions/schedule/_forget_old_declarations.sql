@@ -12,13 +12,7 @@ as $$
 declare
   cutoff constant timestamptz := clock - interval '30 days';
 begin
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < cutoff
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
+  delete from schedule_declaration d where d.replaced_at < cutoff;
   delete from schedule_owner o
   where o.state = 'pruned' and o.changed_at < cutoff;
 end

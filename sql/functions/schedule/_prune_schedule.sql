@@ -1,6 +1,6 @@
 -- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
 --
--- Locks:  the row of schedule, then that of schedule_owner.
+-- Locks:  the rows of declared_schedule, schedule and schedule_owner, in that order.
 -- Raises: nothing.
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
@@ -11,6 +11,7 @@ as $$
 declare
   pruned schedule;
 begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
   delete from schedule s using schedule_owner o
   where s.name = schedule_name collate "C" and o.schedule = s.name
     -- A direct call may have replaced the schedule while the caller waited for an earlier row.

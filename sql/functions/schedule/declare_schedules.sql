@@ -1,8 +1,8 @@
 -- declare_schedules: makes the schedules of an application match a list, unless the list is older.
 --
 -- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
---         order, each before its row of schedule_owner.
--- Raises: as schedule; 22023; 25001 above READ COMMITTED.
+--         order, each after its row of declared_schedule and before that of schedule_owner.
+-- Raises: as schedule and _check_schedule_owner; 22023; 25001 above READ COMMITTED.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -18,24 +18,25 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  -- Unrelated services may use the same default name.
-  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  -- Unrelated services may use the same default name, and all Django projects do.
+  name_is_shared constant boolean :=
+    starts_with(application collate "C", 'default:') or application = 'django';
   list schedule_declaration;
+  owner schedule_declaration;
   clock timestamptz;
   status record;
   refused boolean;
-  earlier_digest bytea;
-  own_schedules text[];
   item record;
   changed text[] := array[]::text[];
 begin
   -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if name_is_shared then
-    application := substr(application, length('default:') + 1);
-  end if;
-  list := _new_declaration(application, schedules, queues);
+  list := _new_declaration(
+    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
+  -- In schedule_owner, null queues identify a named application.
+  owner := list;
+  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
 
   -- Decide whether it applies. Code has no version that the database could compare, so lists are
   -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
@@ -45,37 +46,28 @@ begin
   status := _declaration_status(list);
   refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
 
-  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
-  -- replaces another list only in order to prune, and only if no second one is in force.
-  if name_is_shared and prune and list.schedules = '{}' then
-    select count(*) > 1 into name_is_shared
-    from schedule_declaration d
-    where _is_same_application(list, d.application, d.queues)
-      and d.replaced_at is null and d.schedules <> '{}';
-  end if;
-  if name_is_shared then
-    select e.digest, e.schedules into earlier_digest, own_schedules
-    from _earlier_version(list.application, list.queues, list.schedules) e;
-  end if;
-
   -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    select * from _declaration_items(list, schedules, name_is_shared) s
     order by s.name collate "C"
   loop
     name := item.name;
-    if refused then
+    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
+    if refused and (item.present or item.declared_digest is not null) then
       outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
+      if not name_is_shared and force is not true then
+        perform _check_schedule_owner(list, item.definition);
+      end if;
       outcome := case
-        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when not _declare_schedule(owner, item.definition) then 'unchanged'
         when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
         when status.in_force then 'payload updated'
         else 'updated' end;
-    elsif prune then
+    elsif prune and not item.awaits_dormancy then
       continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
@@ -91,9 +83,7 @@ begin
 
   -- Record the list, or its refusal if it would have changed a schedule.
   if not refused then
-    perform _record_declaration(
-      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
-    perform _confirm_pruning(list, name_is_shared, clock);
+    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -115,28 +105,31 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
   it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no schedule.
+  hour ago. The call changes no existing schedule.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
 
 Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
 can undo a change of only those values. A schedule that `schedule` created or last changed is never
 pruned.
 
-Replaced lists are remembered for 30 days. A Python worker without an application name uses
-`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
+one declares, unless it is dormant or the other passed `queues`. A worker also calls
+`report_schedules`, so that its schedules stop when they are removed.
 
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
-    unrelated services may also use. Two lists then belong to one application only if they have a
-    schedule name in common. An empty list prunes only if a single application uses that name.
+    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
+    `undeclared` or `pruned`.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
   queues: The queues of the application, or null. Applications with the same name are distinct if
     both pass `queues` and have none in common. The array must not be empty.
-  prune: Whether to delete the schedules that are no longer listed.
-  force: Whether to apply a list that was replaced less than an hour ago.
+  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
+    must also be dormant.
+  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
+    schedules of other applications.
 
-Errors: JQ001, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
 
 Example:
   select name, outcome

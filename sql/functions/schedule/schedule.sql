@@ -1,10 +1,11 @@
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  the schedule's row, if it changes; waits for a tick in progress.
+-- Locks:  its row of declared_schedule, if any; the schedule's row, if it changes; waits for a tick
+--         in progress.
 -- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
 --         40001 above READ COMMITTED if the schedule changed after the snapshot.
--- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
---         and writes nothing, so every deployment can repeat it.
+-- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call
+--         leaves the schedule's row alone, so every deployment can repeat it.
 --         If the timing is unchanged, the next tick is kept, even if overdue.
 --         The row is updated in place, so that a statement that waits for it finds it afterwards.
 create or replace function schedule(
@@ -69,6 +70,10 @@ begin
       using errcode = '22023';
   end if;
   options := nullif(jsonb_strip_nulls(options), '{}');
+
+  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
+  perform _revive_schedule(name);
+  delete from declared_schedule d where d.schedule = name collate "C";
 
   select * into before from schedule s where s.name = schedule.name collate "C";
   if before.every is distinct from _fixed_interval(every) then

@@ -14,6 +14,7 @@ declare
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
+  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
   delete from schedule s where s.name = unschedule.name collate "C";
   existed := found;
   delete from pruned_pause p where p.schedule = unschedule.name collate "C";

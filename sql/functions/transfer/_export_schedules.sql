@@ -22,6 +22,8 @@ begin
       where o.schedule = any (names)
         or o.state = 'pruned' and o.queues && queues
           and not exists (select from schedule s where s.name = o.schedule)),
+    'declared_schedule', array(
+      select d::text from declared_schedule d where d.schedule = any (names)),
     'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
     'schedule_declaration', array(
       select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));

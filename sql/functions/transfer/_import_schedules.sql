@@ -19,6 +19,9 @@ begin
       using errcode = 'JQ004', detail = format('schedule "%s"', taken),
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
+  delete from declared_schedule d where d.schedule = any (names);
+  insert into declared_schedule
+  select (r::declared_schedule).* from jsonb_array_elements_text(exported -> 'declared_schedule') r;
   insert into schedule select * from unnest(moved);
   -- A DELETE on the view schedules leaves the options behind.
   delete from schedule_option o where o.schedule = any (names);

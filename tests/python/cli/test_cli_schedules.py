@@ -26,6 +26,19 @@ def test_add_list_pause_resume_remove(database, client):
     assert gone == [{"name": "nightly", "changed": True}, {"name": "x", "changed": False}]
 
 
+def test_a_dormant_schedule(database, client):
+    nightly = [{"name": "nightly", "queue": "q", "cron": "@yearly"}]
+    client.declare_schedules("shop", nightly)
+    client.report_schedules("old", ["q"], schedules=nightly)
+    assert "dormant" not in pgq(database, "schedules").out
+    client.report_schedules("old", ["q"], stopped=True)
+    client.report_schedules("new", ["q"], schedules=[])
+    assert pgq(database, "schedules").out.rstrip().endswith("dormant")
+    (row,) = pgq_json(database, "schedules")
+    assert row["dormant_since"]
+    assert row["next_run_at"] is None
+
+
 def test_every_option(database, client):
     pgq(
         *(database, "schedules", "add", "often", "q", "--every", "90m", "--priority", "3"),

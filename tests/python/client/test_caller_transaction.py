@@ -149,6 +149,7 @@ def call_every_method(call, role, forever):
     record("discard_done", tick)  # its headers have the current time
     record("unschedule", "s")
     record("declare_schedules", "a", [{"name": "d", "queue": "q", "cron": "0 0 29 2 *"}])
+    record("report_schedules", "i", ["r"], schedules=[{"name": "é", "every": SECOND}], every=SECOND)
     record("declare_schedules", "a", [], queues=["q"], prune=True)
     record("get_progress", one.job_id)
     record("get_started_at", one.job_id)

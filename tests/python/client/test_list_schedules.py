@@ -27,7 +27,8 @@ def check_listing(client, first_queue="q", second_queue="q"):
 def test_rows_have_the_columns_of_the_view(client, conn):
     check_listing(client)
     columns = conn.execute("select * from pgq_sql.schedules").description
-    assert list(asdict(client.list_schedules()[0])) == [*(one.name for one in columns), "options"]
+    expected = [*(one.name for one in columns), "options", "dormant_since"]
+    assert list(asdict(client.list_schedules()[0])) == expected
 
 
 def test_router_lists_all_shards(cluster):

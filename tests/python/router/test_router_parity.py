@@ -172,6 +172,7 @@ schedule('s', 'c', '0 0 29 2 *')
 schedule('s', 'a', 'x')
 pause_schedule('s')
 schedules
+dormant_schedules
 resume_schedule('s')
 unschedule('s')
 unschedule('s')

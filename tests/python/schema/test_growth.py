@@ -128,6 +128,7 @@ CALLS = {
     "wait_begin": "wait_begin('idle')",
     "wait_advice": "wait_advice()",
     "wait_end": "wait_end('idle')",
+    "report_schedules": "report_schedules('w', '{{q}}', '{{}}')",
     "report_worker": "report_worker('w', '{{q}}', counts => '{{\"q\": {{\"completed\": 1}}}}')",
     **{
         name: f"{name}({LEASE})"

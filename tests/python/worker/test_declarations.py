@@ -8,7 +8,15 @@ from datetime import timedelta
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker
+from pgq_sql import (
+    Client,
+    InvalidArgument,
+    InvalidState,
+    NotAllowed,
+    QueueNotFound,
+    Schedule,
+    Worker,
+)
 from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
 from support.postgres.servers import wait_until
@@ -58,92 +66,21 @@ def findings(client):
     return [one.finding for one in client.doctor() if "schedule" in one.finding]
 
 
-def test_removed_schedule_is_reported_and_pruned(start, client, conn, limited):
-    client.create_queue("other")
-    client.schedule("manual", "q", cron=OLD)
-    start({"foreign": OLD}, queue="other")
-    start({"named": OLD}, name="billing")
-    start({"a": OLD, "kept": OLD}, client=limited)
-    assert start({"kept": OLD})["a"].startswith("the code no longer declares it")
-    assert "a" in stored(conn)
-    assert findings(client) == ["undeclared schedule"]
-    assert list(start({"kept": OLD}, client=limited, prune_schedules=True)) == ["a"]
-    assert list(start({}, client=limited, prune_schedules=True)) == ["kept"]
-    assert set(stored(conn)) == {"manual", "foreign", "named"}
-    assert findings(client) == []
-
-
-@pytest.fixture(params=["tasks", "handlers"])
-def deploy(request, client, conn):
-    """Starts a worker without an application name, and returns the names of all schedules.
-
-    Each letter is a schedule.
-    """
-
-    def run(names, cron=OLD, prune=True):
-        if request.param == "tasks":
-            worker = application(client, dict.fromkeys(names, cron)).worker(prune_schedules=prune)
-        else:
-            schedules = [Schedule(name, "q", cron=cron) for name in names]
-            worker = Worker(client, {"q": print}, schedules=schedules, prune_schedules=prune)
-        worker.run(until_idle=True)
-        return "".join(sorted(stored(conn)))
-
-    return run
-
-
-def test_services_on_one_queue_are_independent(deploy, client, conn):
-    assert [deploy("ab"), deploy("", prune=False), deploy("xy")] == ["ab", "ab", "abxy"]
-    client.unschedule("a")
-    assert [deploy("ab"), deploy("")] == ["abxy", "abxy"]
-    assert findings(client) == []
-    assert [deploy("a", NEW, prune=False), deploy("x"), deploy("a", NEW)] == ["abxy", "abx", "ax"]
-    assert [deploy("ab"), deploy("xy")] == ["ax", "ax"]
-    assert stored(conn) == {"a": NEW, "x": OLD}
-
-
-@pytest.mark.parametrize("cron", [OLD, NEW])
-def test_a_schedule_can_move_to_another_service(deploy, cron):
-    deploy("abm"), deploy("xy")
-    assert [deploy("xym", cron), deploy("xym", cron), deploy("ab")] == ["abmxy"] * 3
-
-
-def test_an_undeclared_schedule_is_pruned_many_versions_later(deploy, conn):
-    deploy("ab"), deploy("bc", prune=False), deploy("cd", prune=False)
-    conn.execute(
-        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '40 days'::interval"
-    )
-    assert [deploy("x"), deploy("cd")] == ["abcdx", "cdx"]
-
-
-def test_many_replaced_lists_do_not_delay_a_declaration(conn, client):
-    declare = """select pgq_sql.declare_schedules('default:shop', array(
-        select jsonb_build_object('name', g::text, 'queue', 'q', 'cron', '@daily')
-        from generate_series(1, %s) g))"""
-    conn.execute(declare, [100])
-    conn.execute("""insert into pgq_sql.schedule_declaration
-        select application, sha256(g::text::bytea), outline, queues, schedules, now()
-        from pgq_sql.schedule_declaration, generate_series(1, 10000) g""")
-    conn.execute("set statement_timeout = '5 s'")
-    conn.execute(declare, [99])
-    assert findings(client) == ["undeclared schedule"]
-
-
-def test_an_old_worker_without_schedules_prunes_nothing(deploy):
-    assert [deploy(""), deploy("a"), deploy("")] == ["", "a", "a"]
-
-
-def test_a_named_application_can_replace_all_its_schedules(start, conn):
+def test_a_named_application_cannot_change_the_schedule_of_another(start, conn):
     start({"a": OLD}, name="shop")
-    assert list(start({"b": OLD}, name="shop", prune_schedules=True)) == ["a"]
-    assert stored(conn) == {"b": OLD}
+    start({"a": OLD}, name="renamed shop")
+    with pytest.raises(InvalidState, match='"a" belongs to application "renamed shop"'):
+        start({"a": NEW, "b": NEW}, name="crm")
+    assert stored(conn) == {"a": OLD}
+    start({"a": NEW}, name="crm", force_schedules=True)
+    assert stored(conn) == {"a": NEW}
 
 
-def test_schedules_that_were_stored_without_the_prefix_keep_their_service(deploy, monkeypatch):
-    with monkeypatch.context() as before_0004:
-        before_0004.setattr("pgq_sql.worker._services._schedules._DEFAULT_NAME", "")
-        deploy("ab"), deploy("xy", prune=False)
-    assert [deploy("x"), deploy("a")] == ["abx", "ax"]
+@pytest.mark.parametrize("default", [None, "django"])
+def test_a_default_name_owns_no_schedule(start, conn, default):
+    for hour, name in enumerate([default, "shop", default]):
+        start({"a": f"0 {hour} 29 2 *"}, name=name)
+        assert stored(conn) == {"a": f"0 {hour} 29 2 *"}
 
 
 def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
@@ -151,13 +88,14 @@ def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
     new = {"changed": NEW, "added": NEW, "same": OLD}
     start(old)
     start(new, prune_schedules=True)
-    warnings = start(old, prune_schedules=True)
-    assert set(warnings) == {"added", "changed", "removed"}
+    warnings = start(old)
+    assert set(warnings) == {"changed", "removed"}
+    assert warnings.pop("removed").startswith("reverted")
     assert all("--force-schedules" in text for text in warnings.values())
-    assert (stored(conn), findings(client)) == (new, ["refused schedules"])
+    assert stored(conn) == old | new
+    assert "refused schedules" in findings(client)
     assert start(new) == {}
     start(old, prune_schedules=True, force_schedules=True)
-    start(new, prune_schedules=True)
     assert stored(conn) == old
 
 
@@ -166,13 +104,12 @@ def test_a_refused_worker_warns_until_its_schedules_are_restored(
 ):
     def wait_for_reminders():
         caplog.clear()
-        for name in ("changed", "removed"):
-            wait_until(lambda name=name: caplog.text.count(f"schedule {name}: still not") >= 2)
+        wait_until(lambda: caplog.text.count("schedule changed: still not") >= 2)
         assert "schedule same" not in caplog.text
 
-    old, new = {"changed": OLD, "removed": OLD, "same": OLD}, {"changed": NEW, "same": OLD}
+    old, new = {"changed": OLD, "same": OLD}, {"changed": NEW, "same": OLD}
     start(old)
-    start(new, prune_schedules=True)
+    start(new)
     set_timings(monkeypatch, refusal_reminder=0.05)
     with running(application(limited, old).worker()):
         wait_for_reminders()
@@ -245,7 +182,7 @@ def test_direct_call_is_noticed_and_never_pruned(start, client, conn):
     assert findings(client) == ["overwritten schedule"]
     assert "changed by hand" in start({"a": OLD}, prune_schedules=True)["a"]
     client.schedule("b", "q", cron=OLD)
-    assert findings(client) == ["overwritten schedule"]
+    assert findings(client) == []
     client.unschedule("a")
     client.schedule("a", "q", cron=NEW)
     assert start({}, prune_schedules=True) == {}
@@ -258,12 +195,6 @@ def test_old_worker_with_other_queues_is_refused(client, conn):
         schedules = [Schedule("a", "q", cron=cron)]
         Worker(client, dict.fromkeys(queues, print), schedules=schedules).run(until_idle=True)
     assert stored(conn) == {"a": NEW}
-
-
-def test_further_schedules_do_not_belong_to_the_tasks(start, conn):
-    start({}, schedules=[Schedule("extra", "q", cron=OLD)])
-    assert start({}, prune_schedules=True) == {}
-    assert stored(conn) == {"extra": OLD}
 
 
 def test_declared_schedule_equals_a_direct_call(client):

@@ -126,7 +126,7 @@ def worker(
     prune_schedules: Annotated[
         bool,
         typer.Option(
-            "--prune-schedules", help="Remove schedules that the code no longer declares."
+            "--prune-schedules", help="Delete dormant schedules at once, not after 30 days."
         ),
     ] = False,
     force_schedules: Annotated[

@@ -41,8 +41,8 @@ class RefusedSchedules:
                 log.debug("cannot compare the schedules: %s", one_line(error))
             for name in sorted(refused):
                 log.warning(
-                    "schedule %s: still not created, changed or removed as this worker's code"
-                    " declares; after a rollback, start one worker with --force-schedules"
+                    "schedule %s: still not as this worker's code declares it;"
+                    " after a rollback, start one worker with --force-schedules"
                     " (force_schedules=True in Python)",
                     name,
                 )

@@ -17,6 +17,7 @@ JOB_TABLES = """
     job job_error job_external_id dead_job done_job done_job_legacy link dedup replacement
     job_retention failure_hook step_failure dead_purge dead_scan death_count
     passed_over suspect run_limit throttle group_cursor group_sweep queue_minute moved_jobs
+    declared_schedule schedule_report
     schedule schedule_option schedule_declaration schedule_owner worker_report attempt_start
     custom_lease group_setting group_throttle postponed_job job_step job_wait pruned_pause
     task_minute queue_pause crash_count follow_up passed_producer stopping_lease retry_state

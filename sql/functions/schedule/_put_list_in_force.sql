@@ -1,14 +1,13 @@
--- _record_declaration: puts a list in force, and marks the lists that it replaces. `changed` names
+-- _put_list_in_force: puts a list in force, and marks the lists that it replaces. `changed` names
 -- the schedules that it has changed.
 --
 -- Locks:  the rows that change. The caller has locked schedule_declaration.
 -- Raises: nothing.
-create or replace function _record_declaration(
+create or replace function _put_list_in_force(
   list schedule_declaration,
   changed text[],
   was_in_force boolean,
   name_is_shared boolean,
-  earlier_digest bytea,
   clock timestamptz
 )
 returns void
@@ -26,17 +25,10 @@ begin
   update schedule_declaration d set replaced_at = clock
   where d.replaced_at is null
     and (d.application, d.digest) <> (list.application, list.digest)
-    and case
-      -- The name of an application may differ between two versions of its code, so a list under
-      -- any name is replaced if one of its schedules has changed.
-      when d.schedules && changed collate "C" then true
-      when not _is_same_application(list, d.application, d.queues) then false
-      -- The lists of other services with this name stay in force. An empty list has no schedule by
-      -- which to recognize its service, so any list with schedules replaces it.
-      when name_is_shared
-        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
-      else true
-    end;
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
 
   insert into schedule_declaration as d values (list.*)
   on conflict on constraint schedule_declaration_pkey do update
