@@ -1538,6 +1538,33 @@ begin
 end
 $$;
 
+create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select o.application
+    from schedule_owner o
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
+      and o.queues is null and o.application <> list.application
+      and o.digest <> _json_digest(definition)
+      and not exists (select from dormant_schedules d where d.name = s.name));
+begin
+  if other is not null then
+    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
+      using errcode = 'JQ004',
+        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
+          '--force-schedules, or call declare_schedules with force.', list.application);
+  end if;
+end
+$$;
+
+comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
+
 create or replace function _check_schedule_record(fields jsonb)
 returns void
 language plpgsql
@@ -2285,6 +2312,67 @@ $$;
 
 comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
 
+create or replace function _declaration_items(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
+  awaits_dormancy boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned',
+    t.queues is not null and t.dormant_since is null
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and not name_is_shared
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join declared_schedule t on t.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
+
+create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed constant boolean := _schedule_from_json(definition);
+begin
+  insert into schedule_owner
+  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
+  from schedule s where s.name = definition ->> 'name'
+  on conflict (schedule) do update
+  set (application, queues, digest, state, changed_at) = (
+    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+  where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
+  return changed;
+end
+$$;
+
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
 language plpgsql
@@ -2398,6 +2486,31 @@ begin
   return found;
 end
 $$;
+
+create or replace function _delete_dormant_schedules(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  dormant text;
+begin
+  for dormant in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.schedule = any (names collate "C") and d.dormant_since is not null
+    for update skip locked
+  loop
+    perform _prune_schedule(dormant, _now());
+    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
+    delete from schedule_owner o where o.schedule = dormant collate "C";
+  end loop;
+end
+$$;
+
+comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
 
 create or replace function _delete_expired_history(part regclass, today date, n integer)
 returns bigint
@@ -2960,6 +3073,8 @@ as $$
       '(queue_id, dead_until, writer)'),
     ('death_count_pkey', 'death_count', 'primary',
       '(queue, minute, xact)'),
+    ('declared_schedule_pkey', 'declared_schedule', 'primary',
+      '(schedule)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
@@ -3106,6 +3221,8 @@ as $$
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
       '(schedule)'),
+    ('schedule_report_pkey', 'schedule_report', 'primary',
+      '(instance)'),
     ('step_failure_pkey', 'step_failure', 'primary',
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
@@ -3557,6 +3674,32 @@ begin
 end
 $$;
 
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'schedule_owner', array(
+      select o::text from schedule_owner o
+      where o.schedule = any (names)
+        or o.state = 'pruned' and o.queues && queues
+          and not exists (select from schedule s where s.name = o.schedule)),
+    'declared_schedule', array(
+      select d::text from declared_schedule d where d.schedule = any (names)),
+    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
+    'schedule_declaration', array(
+      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+end
+$$;
+
 create or replace function _exported_jobs(queue_ids bigint[], clock timestamptz)
 returns table (id bigint, outcome text)
 language plpgsql
@@ -3779,6 +3922,66 @@ begin
 end
 $$;
 
+create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due schedule := locked;
+  blocked boolean := due.overlap = 'skip' and _can_run(due.last_job_id);
+  tick timestamptz := due.tick_at;
+  following timestamptz;
+  result record;
+  new_job_id bigint;
+  enqueued bigint := 0::bigint;
+begin
+  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
+  if exists (
+    select from declared_schedule d
+    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
+  then
+    update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
+    return enqueued;
+  end if;
+  if tick < until - due.misfire_window then
+    tick := _next_tick(
+      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
+  end if;
+  while tick <= until and enqueued < n loop
+    following := _next_tick(due.times, due.every, due.timezone, tick);
+    if following <= until and (due.misfire <> 'all' or blocked) then
+      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
+      following := _next_tick(due.times, due.every, due.timezone, tick);
+    end if;
+    if not blocked then
+      result := _enqueue_tick(due, tick);
+      blocked := result.outcome = 'existing';
+      new_job_id := result.job_id;
+    end if;
+    if blocked then
+      due.last_skip_at := tick;
+    else
+      due.last_run_at := tick;
+      due.last_job_id := new_job_id;
+      enqueued := enqueued + 1;
+      blocked := due.overlap = 'skip';
+    end if;
+    tick := following;
+  end loop;
+  update schedule s
+  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
+  where s.name = due.name;
+  return enqueued;
+end
+$$;
+
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -3897,6 +4100,21 @@ end
 $$;
 
 comment on function _follow_up_queues is 'Private: returns the ids of the queues that the on_failure of an exported job, dead letter or schedule names.';
+
+create or replace function _forget_old_declarations(clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  cutoff constant timestamptz := clock - interval '30 days';
+begin
+  delete from schedule_declaration d where d.replaced_at < cutoff;
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < cutoff;
+end
+$$;
 
 create or replace function _group_may_start(
   target queue,
@@ -4303,6 +4521,60 @@ $$;
 
 comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that none fires.';
 
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  delete from declared_schedule d where d.schedule = any (names);
+  insert into declared_schedule
+  select (r::declared_schedule).* from jsonb_array_elements_text(exported -> 'declared_schedule') r;
+  insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  delete from pruned_pause p where p.schedule = any (names);
+  insert into pruned_pause
+  select p.*
+  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
+  where not exists (select from schedule s where s.name = p.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
+
 create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
 returns bigint
 language plpgsql
@@ -4515,6 +4787,7 @@ as $$
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
       ('ack_many', 'function', '{worker}', '0001', 'worker'),
@@ -4644,6 +4917,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
       ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -5621,44 +5895,6 @@ $$;
 
 comment on function _member_jobs is 'Private: returns the ids under which these dead jobs and dead letters have their links.';
 
-create or replace function _missing_schedules(clock timestamptz)
-returns table (name text, application text, refused_at timestamptz)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-begin
-  return query
-  select o.schedule, o.application, max(d.refused_at)
-  from schedule_owner o
-  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
-  -- A named application passes no queues, so its remaining schedules supply them.
-  cross join lateral (
-    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
-  ) known (queues)
-  where o.state = 'pruned'
-    and not exists (select from schedule s where s.name = o.schedule)
-    -- Until then, the rollout may still replace the refused worker.
-    and d.replaced_at <= clock - _rollout_period()
-    -- changed_at is the time at which a worker last applied the new list.
-    and d.refused_at > o.changed_at
-    and (
-      -- Of the workers that started since the rollout began, only later ones are still running.
-      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
-        -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. A declaration stored before release 0009 has not advanced changed_at.
-        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
-      from workers w
-      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
-        and (known.queues is null
-          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
-  group by o.schedule, o.application;
-end
-$$;
-
 create or replace function _move_legacy_history()
 returns void
 language plpgsql
@@ -6078,6 +6314,7 @@ begin
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
     '_check_period(text,interval)',
+    '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
@@ -6090,7 +6327,9 @@ begin
     '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
     '_crash_limit(bigint)',
     '_death_findings()',
+    '_declaration_items(schedule_declaration,jsonb[],boolean)',
     '_defer_reviews(bigint[])',
+    '_delete_dormant_schedules(text[])',
     '_delete_expired_history(regclass,date,integer)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
@@ -6162,15 +6401,18 @@ begin
     '_polling_period_end(timestamp with time zone)',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
+    '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
     '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
     '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_cancelled_job(done_job)',
     '_restore_dependents(bigint[])',
     '_restore_obstacle(done_job,bigint[])',
@@ -6178,7 +6420,9 @@ begin
     '_review_cancelled_jobs(bigint[],integer)',
     '_review_dependents(bigint[])',
     '_review_next_dependents(bigint,bigint,bigint)',
+    '_review_schedule(declared_schedule,boolean,timestamp with time zone)',
     '_review_within_budget(bigint[])',
+    '_revive_schedule(text)',
     '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
     '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
@@ -6203,6 +6447,7 @@ begin
     '_try_advice_lock(bigint)',
     '_try_history_lock()',
     '_undo_crash(crash_count)',
+    '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
@@ -6217,10 +6462,14 @@ begin
     '_yield_slot_to_children(bigint)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
+    'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'declared_schedule',
     'discarded_job',
+    'dormant_schedules',
     'imported_job',
+    'schedule_report',
     'stopped_attempt']);
 end
 $$;
@@ -6730,6 +6979,33 @@ $$;
 
 comment on function _predecessor_of is 'Private: returns the live job with the same dedup key for which a job waits, or null.';
 
+create or replace function _prune_schedule(schedule_name text, clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  pruned schedule;
+begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
+  delete from schedule s using schedule_owner o
+  where s.name = schedule_name collate "C" and o.schedule = s.name
+    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
+    and o.changed_at = s.changed_at
+  returning s.* into pruned;
+  if not found then
+    return false;
+  end if;
+  -- A paused schedule is still paused if it is created again.
+  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
+  delete from schedule_option o where o.schedule = pruned.name;
+  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
+  return true;
+end
+$$;
+
 create or replace function _purge_by_own_retention(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -6830,6 +7106,42 @@ begin
   return step.purged;
 end
 $$;
+
+create or replace function _put_list_in_force(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
 
 create or replace function _queue_option_names()
 returns text[]
@@ -7057,6 +7369,49 @@ end
 $$;
 
 comment on function _record_crashes is 'Private: counts the current attempts of these jobs as crashes.';
+
+create or replace function _record_declarer(report schedule_report, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+  taken text;
+begin
+  for taken in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where report.schedules ? d.schedule
+      and (d.dormant_since is not null or not exists (
+        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
+    for update skip locked
+  loop
+    perform _revive_schedule(taken);
+    update declared_schedule d set instance = report.instance, queues = report.queues
+    where d.schedule = taken collate "C";
+  end loop;
+
+  -- Workers of earlier releases did not report their schedules. A worker of the same application
+  -- supplies the queues, unless they were stored. A default name must also match by its queue.
+  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
+  from schedule_owner o
+  where o.schedule = d.schedule and d.schedule = any (array(
+    select u.schedule
+    from declared_schedule u
+    join schedule_owner w on w.schedule = u.schedule
+    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
+    where u.queues is null and u.declared_at < clock - report_delay
+      and w.application = report.application
+      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
+    for update of u skip locked));
+end
+$$;
+
+comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -8177,6 +8532,43 @@ begin
 end
 $$;
 
+create or replace function _restart_period(
+  declared declared_schedule,
+  declarer_is_silent boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- A named application has declared a list without it, so this is no restart.
+  if exists (
+    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
+  then
+    return interval '0';
+  end if;
+
+  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
+  -- not repeat its ticks. The period is not zero, because two services may have one default name.
+  if exists (
+    select from schedule_report r
+    join schedule_owner o on o.application = r.application and not r.schedules ? o.schedule
+    join schedule added on added.name = o.schedule
+    join schedule s on s.name = declared.schedule and s.queue = added.queue
+    where r.instance = declared.instance
+      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
+  then
+    return interval '10 seconds';
+  end if;
+
+  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
+end
+$$;
+
+comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+
 create or replace function _restore_cancelled_job(ended done_job)
 returns text
 language plpgsql
@@ -8570,6 +8962,65 @@ $$;
 
 comment on function _review_next_dependents is 'Private: reviews as many dependents of a deleted job as one maintenance task allows, beginning at first_id, and defers the others. Returns the number of links read.';
 
+create or replace function _review_schedule(
+  declared declared_schedule,
+  prune boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declarers record;
+begin
+  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
+  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
+  into declarers
+  from (
+    select r.silent_at from schedule_report r
+    where not r.stopped and r.schedules ? declared.schedule
+    union all
+    -- A worker that started later would have revived the schedule by declaring it.
+    select u.silent_at from _unreported_declarers(declared) u
+    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
+  ) w;
+
+  if declarers.any_live then
+    perform _revive_schedule(s.name)
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where d.schedule = declared.schedule and d.dormant_since is not null
+    for update skip locked;
+    return;
+  end if;
+
+  if declared.dormant_since is null and not exists (
+    select from unnest(declared.queues) q
+    where not exists (
+      -- A worker without regular reports may have crashed long ago.
+      select from schedule_report r
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q)))
+  then
+    update declared_schedule d
+    set dormant_since = clock,
+      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
+    where d.schedule = (
+      -- A worker may have declared the schedule since the caller read the row.
+      select u.schedule from declared_schedule u
+      where u.schedule = declared.schedule and u is not distinct from declared
+      for update skip locked);
+  end if;
+
+  if prune and (not declarers.any_left or declared.restart_until <= clock) then
+    perform _delete_dormant_schedules(array[declared.schedule]);
+  end if;
+end
+$$;
+
+comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+
 create or replace function _review_within_budget(ids bigint[])
 returns void
 language plpgsql
@@ -8589,6 +9040,43 @@ end
 $$;
 
 comment on function _review_within_budget is 'Private: calls _review_cancelled_jobs for maintenance.';
+
+create or replace function _revive_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  dormant declared_schedule;
+  revived schedule;
+begin
+  select * into dormant from declared_schedule d
+  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
+  for update;
+  if not found then
+    return;
+  end if;
+  update declared_schedule d set dormant_since = null, restart_until = null
+  where d.schedule = dormant.schedule;
+  select * into revived from schedule s
+  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
+  for update;
+  if not found then
+    return;
+  end if;
+  if clock >= dormant.restart_until and revived.tick_at < clock then
+    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
+  end if;
+  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
+  where s.name = revived.name;
+  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
+  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
+end
+$$;
+
+comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
 
 create or replace function _run_claim(
   queue text,
@@ -9467,7 +9955,8 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null and not _is_paused_by_import(s) or target.is_missing;
+  where (s.last_error is not null and not _is_paused_by_import(s) or target.is_missing)
+    and not exists (select from dormant_schedules d where d.name = s.name);
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
@@ -9481,13 +9970,32 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    format('If another service declares it, give each service its own application name. If it '
-      'was removed on purpose, start a worker with --prune-schedules, or run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    format('This is expected while workers of the earlier release run. If it remains and was '
+      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared';
+  where o.state = 'undeclared'
+    and not exists (select from dormant_schedules d where d.name = s.name);
+
+  return query
+  select 'info', 'dormant schedule', format('schedule "%s"', d.name),
+    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
+      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+  from dormant_schedules d;
+
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
+    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
+    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
+      'rollout. Keep the payload constant.'
+  from schedule_report r
+  cross join lateral jsonb_each_text(r.schedules) e
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and r.first_seen_at <= clock - _rollout_period()
+  group by e.key
+  having count(distinct e.value) > 1;
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
@@ -9514,13 +10022,6 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
-
-  return query
-  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
-    format('application "%s" pruned it, and a worker that declares it was refused at %s',
-      m.application, m.refused_at),
-    'Restart one worker of the application. Its schedules are no longer refused.'
-  from _missing_schedules(clock) m;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
@@ -9928,6 +10429,21 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has or that an earlier import has added, and returns their number.';
 
+create or replace function _skipping_schedules(clock timestamptz)
+returns table (name text, queue text, last_job_id bigint, duration interval)
+language sql
+stable
+as $$
+  select s.name, s.queue, s.last_job_id, clock - r.since
+  from schedule s
+  cross join lateral (select coalesce(s.last_run_at, s.changed_at)) r (since)
+  where case when not s.paused and s.last_skip_at > r.since + interval '1 minute'
+    then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
+      _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
+    end
+    and s.due_at < 'infinity'
+$$;
+
 create or replace function _stall_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -10121,7 +10637,8 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
+          'schedule_report']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -10890,6 +11407,26 @@ begin
   return cardinality(ids)::bigint;
 end
 $$;
+
+create or replace function _unreported_declarers(declared declared_schedule)
+returns setof worker_report
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select w.*
+  from worker_report w
+  where not w.stopped
+    and not exists (select from schedule_report r where r.instance = w.instance)
+    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
+    and (declared.instance is null
+      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
+end
+$$;
+
+comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
 
 create or replace function _until_cause_ends()
 returns timestamptz
@@ -12188,24 +12725,25 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  -- Unrelated services may use the same default name.
-  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  -- Unrelated services may use the same default name, and all Django projects do.
+  name_is_shared constant boolean :=
+    starts_with(application collate "C", 'default:') or application = 'django';
   list schedule_declaration;
+  owner schedule_declaration;
   clock timestamptz;
   status record;
   refused boolean;
-  earlier_digest bytea;
-  own_schedules text[];
   item record;
   changed text[] := array[]::text[];
 begin
   -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if name_is_shared then
-    application := substr(application, length('default:') + 1);
-  end if;
-  list := _new_declaration(application, schedules, queues);
+  list := _new_declaration(
+    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
+  -- In schedule_owner, null queues identify a named application.
+  owner := list;
+  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
 
   -- Decide whether it applies. Code has no version that the database could compare, so lists are
   -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
@@ -12215,37 +12753,28 @@ begin
   status := _declaration_status(list);
   refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
 
-  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
-  -- replaces another list only in order to prune, and only if no second one is in force.
-  if name_is_shared and prune and list.schedules = '{}' then
-    select count(*) > 1 into name_is_shared
-    from schedule_declaration d
-    where _is_same_application(list, d.application, d.queues)
-      and d.replaced_at is null and d.schedules <> '{}';
-  end if;
-  if name_is_shared then
-    select e.digest, e.schedules into earlier_digest, own_schedules
-    from _earlier_version(list.application, list.queues, list.schedules) e;
-  end if;
-
   -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    select * from _declaration_items(list, schedules, name_is_shared) s
     order by s.name collate "C"
   loop
     name := item.name;
-    if refused then
+    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
+    if refused and (item.present or item.declared_digest is not null) then
       outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
+      if not name_is_shared and force is not true then
+        perform _check_schedule_owner(list, item.definition);
+      end if;
       outcome := case
-        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when not _declare_schedule(owner, item.definition) then 'unchanged'
         when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
         when status.in_force then 'payload updated'
         else 'updated' end;
-    elsif prune then
+    elsif prune and not item.awaits_dormancy then
       continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
@@ -12261,9 +12790,7 @@ begin
 
   -- Record the list, or its refusal if it would have changed a schedule.
   if not refused then
-    perform _record_declaration(
-      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
-    perform _confirm_pruning(list, name_is_shared, clock);
+    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -12272,6 +12799,51 @@ begin
   end if;
 end
 $$;
+
+comment on function declare_schedules is $comment$
+Creates or updates all schedules of an application, and finds those that it no longer lists.
+
+Returns one row per schedule, in name order, with one of these outcomes:
+
+- `created`, `updated`, `unchanged`: The schedule is as declared.
+- `payload updated`: The list differs from the one in force only in payloads or headers.
+- `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
+- `undeclared`: The application declared the schedule earlier but no longer lists it.
+- `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
+  it is paused when it is created again.
+- `refused`: The schedule differs from the list, but another list replaced this one less than an
+  hour ago. The call changes no existing schedule.
+- `reverted`: A replaced list applies again, after that hour or with `force`.
+
+Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
+can undo a change of only those values. A schedule that `schedule` created or last changed is never
+pruned.
+
+Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
+one declares, unless it is dormant or the other passed `queues`. A worker also calls
+`report_schedules`, so that its schedules stop when they are removed.
+
+Arguments:
+  application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
+    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
+    `undeclared` or `pruned`.
+  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
+    must be distinct.
+  queues: The queues of the application, or null. Applications with the same name are distinct if
+    both pass `queues` and have none in common. The array must not be empty.
+  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
+    must also be dormant.
+  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
+    schedules of other applications.
+
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select name, outcome
+  from pgq_sql.declare_schedules(
+    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- digest | created
+$comment$;
 
 create or replace function deliver_outbox(
   queue text,
@@ -14477,6 +15049,119 @@ Example:
   select pgq_sql.report_outage(job_ids => '{1}', tokens => '{1}');
 $comment$;
 
+create or replace function report_schedules(
+  instance text,
+  queues text[],
+  schedules jsonb[] default null,
+  application text default null,
+  prune boolean default false,
+  stopped boolean default false,
+  every interval default '10 seconds'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  silent_at timestamptz;
+  report schedule_report;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_schedules');
+  end if;
+  if not coalesce(length(instance) <= 200, false) then
+    raise exception 'instance must have at most 200 characters' using errcode = '22023';
+  elsif num_nulls(prune, stopped) > 0 then
+    raise exception 'prune and stopped must not be null' using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
+    raise exception 'each schedule must be an object with a name' using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _require_read_committed('report_schedules');
+  silent_at := case
+    when stopped then clock else coalesce(clock + 3.5 * _fixed_interval(every), 'infinity') end;
+
+  if schedules is null then
+    update schedule_report r set stopped = stopped, silent_at = silent_at
+    where r.instance = instance collate "C"
+    returning r.* into report;
+    if not found then
+      return false;
+    end if;
+  else
+    delete from schedule_report r
+    where r.instance = any (array(
+      select o.instance from schedule_report o
+      where o.silent_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+      limit 1000
+      for update skip locked));
+    insert into schedule_report as r
+    select instance, regexp_replace(application collate "C", '^default:', ''), queues,
+      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
+      stopped, clock, silent_at
+    from unnest(schedules) s
+    on conflict on constraint schedule_report_pkey do update
+    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
+      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    returning r.* into report;
+  end if;
+
+  perform _record_declarer(report, clock);
+  perform _review_schedule(d, prune, clock)
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where not exists (
+      select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
+    -- A review reads all reports, so each worker does those of its own queues.
+    and exists (select from unnest(d.queues) q where _serves_queue(report.queues, q));
+  return true;
+end
+$$;
+
+comment on function report_schedules is $comment$
+Records which schedules a worker declares, so that the removed ones become dormant.
+
+Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list.
+
+A declared schedule becomes dormant when no live worker declares it, although each queue of its last
+declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
+declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+
+A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
+So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
+an hour if a worker that declares it was silent. That period is 10 seconds if its application has
+just added another schedule to the queue, and zero if a named application has removed it.
+
+Arguments:
+  instance: Identifies one run of the worker, as in `report_worker`.
+  queues: The queue names and patterns that the worker serves.
+  schedules: The worker's schedules, as in `declare_schedules`, even if they were refused. Null
+    keeps the list, the queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null. The schedules of
+    that application which no worker has reported can then become dormant too.
+  prune: Whether to delete the dormant schedules whose last declarer served one of the queues. A
+    silent worker delays that by an hour.
+  stopped: True in the worker's last call.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker's schedules stay
+    declared until it reports its stop, and it makes no other schedule dormant.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_schedules(
+    'worker-1', array['emails'],
+    array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- t
+$comment$;
+
 create or replace function report_worker(
   worker text,
   queues text[],
@@ -15168,6 +15853,10 @@ begin
   end if;
   options := nullif(jsonb_strip_nulls(options), '{}');
 
+  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
+  perform _revive_schedule(name);
+  delete from declared_schedule d where d.schedule = name collate "C";
+
   select * into before from schedule s where s.name = schedule.name collate "C";
   if before.every is distinct from _fixed_interval(every) then
     perform _check_period('every', every);
@@ -15751,6 +16440,10 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  perform _delete_dormant_schedules(array(
+    select d.name from dormant_schedules d
+    where d.dormant_since < _now() - interval '30 days'
+    limit n));
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
@@ -15792,7 +16485,8 @@ Returns a count for each of these tasks. Later versions may add tasks.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
 that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
-of other jobs, samples the backlogs for `queue_series`, and records its start for `reserve_sweep`.
+of other jobs, samples the backlogs for `queue_series`, deletes the schedules that have been dormant
+for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
   n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
@@ -15853,6 +16547,31 @@ Example:
   select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
   -- t
 $comment$;
+
+create or replace function unschedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  existed boolean;
+begin
+  perform _check_caller('unschedule');
+  perform _check_not_null('name', name);
+  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
+  delete from schedule s where s.name = unschedule.name collate "C";
+  existed := found;
+  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
+  if not existed then
+    return false;
+  end if;
+  delete from schedule_option o where o.schedule = unschedule.name collate "C";
+  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
+  return true;
+end
+$$;
 
 create or replace function wait_advice()
 returns table (poll_ms integer, valid_ms integer)
@@ -16226,12 +16945,17 @@ $$;
 
 comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
 
+comment on table declared_schedule is
+  'Dormancy of schedules. Written by declare_schedules and report_schedules.';
+
 comment on table given_retry_limit is
   'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
 
 comment on table group_throttle is 'Usage of group rates. Written by claims.';
 
 comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
+
+comment on table schedule_report is 'Written and pruned by report_schedules.';
 
 comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
 
@@ -16245,6 +16969,38 @@ comment on column crash_count.attempt is 'The attempt that crashed.';
 comment on column crash_count.crashed_at is 'When the crash was recorded.';
 
 comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';
+
+comment on column declared_schedule.changed_at is 'changed_at of the schedule as it was declared.';
+
+comment on column declared_schedule.declared_at is 'When declare_schedules last applied it.';
+
+comment on column declared_schedule.dormant_since is 'When it became dormant, or null.';
+
+comment on column declared_schedule.instance is 'The last worker that reported it, or null.';
+
+comment on column declared_schedule.queues is
+  'The queues that its last declarer served; null if they are unknown.';
+
+comment on column declared_schedule.restart_until is
+  'If it is declared again before this time, its dormant ticks count as missed ticks.';
+
+comment on column declared_schedule.schedule is 'Name of the schedule.';
+
+create or replace view dormant_schedules as
+select s.name, s.queue, d.dormant_since
+from declared_schedule d
+join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+where d.dormant_since is not null;
+
+comment on column dormant_schedules.dormant_since is
+  'When the schedule became dormant. A sweep deletes it 30 days later.';
+
+comment on column dormant_schedules.name is 'Schedule name.';
+
+comment on column dormant_schedules.queue is 'Queue name.';
+
+comment on view dormant_schedules is
+  'The schedules that enqueue no jobs because workers no longer declare them.';
 
 comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
 
@@ -16263,6 +17019,67 @@ comment on column mark.lane_id is
 comment on column queues.retry_max_delay is
   'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 
+comment on column schedule.due_at is
+  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
+
+comment on column schedule_owner.changed_at is
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+
+comment on column schedule_owner.queues is
+  'Queues of the application. If not given, null for a named one, and otherwise empty.';
+
+comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+
+comment on column schedule_report.first_seen_at is 'Time of the first report.';
+
+comment on column schedule_report.instance is 'Identifies one run of a worker.';
+
+comment on column schedule_report.queues is 'Queue names and patterns that the worker serves.';
+
+comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
+
+comment on column schedule_report.silent_at is
+  'When the worker stopped or will have missed three reports; infinity without regular reports.';
+
+comment on column schedule_report.stopped is 'Whether the last report was the final one.';
+
+create or replace view schedules as
+select
+  s.name,
+  s.queue,
+  s.cron,
+  s.every,
+  s.timezone,
+  s.payload,
+  s.headers,
+  s.priority,
+  s.misfire,
+  s.misfire_window,
+  s.overlap,
+  s.max_attempts,
+  s.visibility_timeout,
+  s.expires_in,
+  s.retry_backoff,
+  s.retry_factor,
+  s.retry_delay,
+  s.retry_max_delay,
+  s.retry_jitter,
+  s.group_key,
+  s.dedup_key,
+  s.paused,
+  case when not exists (
+    select from declared_schedule d
+    where d.schedule = s.name and d.changed_at = s.changed_at and d.dormant_since is not null)
+  then nullif(s.tick_at, 'infinity') end as next_run_at,
+  s.last_run_at,
+  s.last_job_id,
+  s.last_skip_at,
+  s.last_error,
+  s.changed_at
+from schedule s;
+
+comment on column schedules.next_run_at is 'Next tick; null while paused or dormant.';
+
 comment on column stopping_lease.token is 'The token of the lease, negated for an outage.';
 
 comment on function _choose_for_round is null;
@@ -16275,9 +17092,13 @@ comment on function _claim_listed_queue is null;
 
 comment on function _claim_within_limits is null;
 
+comment on function _confirm_pruning is null;
+
 comment on function _deferred_link_flags is null;
 
 comment on function _delete_history is null;
+
+comment on function _earlier_version is null;
 
 comment on function _empty_legacy_tables is null;
 
@@ -16299,6 +17120,8 @@ comment on function _limits_lock_key_0003 is null;
 
 comment on function _lock_jobs_to_recover is null;
 
+comment on function _missing_schedules is null;
+
 comment on function _open_write_budget is null;
 
 comment on function _option_keys is null;
@@ -16311,6 +17134,8 @@ comment on function _prepare_claim is null;
 
 comment on function _ready_jobs_go_first is null;
 
+comment on function _record_declaration is null;
+
 comment on function _record_failed_attempts is null;
 
 comment on function _record_unfinished_maintenance is null;
@@ -16320,6 +17145,8 @@ comment on function _reserve_writes is null;
 comment on function _scan_in_order is null;
 
 comment on function _scan_round_robin is null;
+
+comment on function _schedules_to_declare is null;
 
 comment on function _set_write_limit is null;
 
@@ -16343,9 +17170,13 @@ drop function _claim_listed_queue;
 
 drop function _claim_within_limits;
 
+drop function _confirm_pruning;
+
 drop function _deferred_link_flags;
 
 drop function _delete_history;
+
+drop function _earlier_version;
 
 drop function _empty_legacy_tables;
 
@@ -16367,6 +17198,8 @@ drop function _limits_lock_key_0003;
 
 drop function _lock_jobs_to_recover;
 
+drop function _missing_schedules;
+
 drop function _open_write_budget;
 
 drop function _option_keys;
@@ -16379,6 +17212,8 @@ drop function _prepare_claim;
 
 drop function _ready_jobs_go_first;
 
+drop function _record_declaration;
+
 drop function _record_failed_attempts;
 
 drop function _record_unfinished_maintenance;
@@ -16388,6 +17223,8 @@ drop function _reserve_writes;
 drop function _scan_in_order;
 
 drop function _scan_round_robin;
+
+drop function _schedules_to_declare;
 
 drop function _set_write_limit;
 

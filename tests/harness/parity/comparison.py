@@ -21,7 +21,10 @@ PERMITTED = {
     "rollback": (("howto/processes.md", "psycopg cancels its running statement"),),
     "lifespan": (
         ("reference/python/tasks.md", "Each process that runs tasks enters it before the first"),
-        ("reference/python/tasks.md", "A child that is killed or is still starting does not end it"),
+        (
+            "reference/python/tasks.md",
+            "A child that is killed or is still starting does not end it",
+        ),
     ),
 }
 """The aspects in which workers may differ, with the pages and sentences that say so."""

@@ -96,8 +96,6 @@ class Database:
         self.current: Current | None = None
         """Returns the connection of a call that has no `conn`."""
         self._borrower = BRIEF_CALL
-        self._listeners: dict[str, ListenerDsn] = {}
-        """Kept across reconnections, so that each listener warns only once."""
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
         observe_sessions()  # a session may begin its transaction before the first call
@@ -306,7 +304,7 @@ class Database:
     def connect(self, dsn: str | None = None) -> OwnConnection:
         """Open an autocommit connection, to a listener's `dsn` if given. The caller closes it."""
         self._require_usable()
-        listener = None if dsn is None else self._listeners.setdefault(dsn, ListenerDsn(dsn))
+        listener = None if dsn is None else ListenerDsn(dsn)
         return replace(self.connector, listener=listener).open_for_worker()
 
     # Statements

@@ -74,8 +74,7 @@ class MissingQueues:
         ]
         if len(ready) == len(options.schedules):
             return options
-        # Pruning would delete a schedule that is about to move to a missing queue.
-        return replace(options, schedules=tuple(ready), prune_schedules=False)
+        return replace(options, schedules=tuple(ready))
 
     def declare_later(self, served: Collection[str]) -> None:
         """Declare each waiting schedule once its queues exist. Claims find a queue themselves."""
