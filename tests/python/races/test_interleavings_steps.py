@@ -228,8 +228,9 @@ REPLACEMENT_RACES = [
             "replaced",
             RUNNING,
             waits=True,
-            then={CLAIM: 1, STEPS: None},
-        )
+            then={CLAIM: 1, STEPS: "signal stored 1"},
+        ),
+        then={CLAIM: 1, STEPS: None},
     ),
     *both(
         Race(

@@ -57,7 +57,7 @@ def test_replay_gets_the_signals_sent_to_its_dead_letters(conn):
     assert value(conn, ROWS) == 0
 
 
-def test_deferred_replacement_deletes_an_earlier_signal_and_keeps_a_later_one(conn):
+def test_deferred_replacement_keeps_only_the_signals_that_were_not_received(conn):
     conn.execute("""
         create temp table item (n int, name text);
         create function pg_temp.changed() returns trigger language plpgsql as $$ begin
@@ -71,9 +71,10 @@ def test_deferred_replacement_deletes_an_earlier_signal_and_keeps_a_later_one(co
         "insert into item select n, case when n = %s then 's' end from generate_series(1, 300) n"
     )
     conn.execute(insert, [150])
-    assert (steps(conn, 1), value(conn, "select state from jobs")) == ([], "ready")
+    kept = [("signal", "d", "stored", "1"), ("signal", "s", "stored", "null")]
+    assert (steps(conn, 1), value(conn, "select state from jobs")) == (kept, "ready")
     conn.execute(insert, [300])
-    assert steps(conn, 1) == [("signal", "s", "stored", "null")]
+    assert steps(conn, 1) == kept
 
 
 def test_discard_done_deletes_the_rows_at_once(conn):

@@ -43,8 +43,8 @@ select wait_for_any(:job, :token, 'review', '{yes,no}', '1 day');
 set local client_min_messages = error;
 select enqueue('plain', '"new"', dedup_key => 'k', dedup_mode => 'replace');
 select is(pg_temp.take('plain'), 'new', 'the replacement of a waiting job is due at once');
-select is(pg_temp.steps(:job), null, 'it has no steps, waits or signals');
-select is(pg_temp.stored(), 0::bigint, 'their rows are deleted');
+select is(pg_temp.steps(:job), 'unused:stored:null', 'it keeps only the signal');
+select is(pg_temp.stored(), 1::bigint, 'the rows of the step and the wait are deleted');
 
 -- A dead job.
 select token from jobs where job_id = :job \gset
@@ -53,7 +53,8 @@ select wait_for_any(:job, :token, 'review', '{yes,no}', options => '{"release": 
 select dead_letter(:job, :token);
 select set_config('test.ahead', '2 days', true);
 select sweep();
-select is(pg_temp.steps(:job), 'charge:saved:9 review:waiting', 'a sweep keeps its steps');
+select is(pg_temp.steps(:job), 'charge:saved:9 review:waiting unused:stored:null',
+  'a sweep keeps its steps');
 select discard_dead(queue => 'plain');
 select is(pg_temp.stored(), 0::bigint, 'discard_dead deletes them');
 

@@ -113,7 +113,8 @@ def _migrate_tasks(
             )
         return None
     changes = declared_queues.apply(ctx, queues, keep=True)
-    assert isinstance(schema.value, dict) and isinstance(schema.text, str)
+    assert isinstance(schema.value, dict)
+    assert isinstance(schema.text, str)
     lines = describe_changes(changes) or ["The queues are as declared"]
     return Result({**schema.value, "queues": changes}, [schema.text, *lines])
 
