@@ -65,3 +65,13 @@ def test_a_running_worker_leaves_a_new_dead_letter_queue(client):
             client.enqueue("t.b", 2)
             wait_until(lambda count=count: worker.report.acked >= count)
     assert record.payloads == [1, 2, 2, 2]
+
+
+def test_a_pattern_finds_its_queues_although_another_claim_fails(client, conn):
+    client.create_queue("named")
+    client.enqueue("named", "rejected")
+    client.enqueue("t.a")
+    conn.execute(
+        "alter table pgq_sql.job add check (lease_until is null or payload <> '\"rejected\"')"
+    )
+    assert Worker(client, {"named": id, "t.*": id}).run(until_idle=True).acked == 1
