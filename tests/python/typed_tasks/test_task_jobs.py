@@ -104,3 +104,17 @@ def test_a_coroutine_reads_the_same_progress(client):
     (claimed,) = client.claim("q", "w")
     client.heartbeat(claimed.job_id, claimed.token, progress={"rows": 3})
     assert asyncio.run(job.async_get_progress()) == job.get_progress() == {"rows": 3}
+
+
+def test_coroutines_in_a_threaded_worker_do_not_block_their_loop_for_a_transaction(client):
+    tasks, count = Tasks(client), 21  # one more than the worker's limit of transactions
+    all_open = asyncio.Barrier(count)
+
+    @tasks.task(queue="q", max_attempts=1, timeout=timedelta(seconds=30))
+    async def charge() -> None:
+        with current_job().transaction():
+            await all_open.wait()
+
+    for _ in range(count):
+        charge.enqueue()
+    assert tasks.worker(concurrency=count).run(until_idle=True).acked == count

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 
 from ...client import Client
-from ...client._internal import database_of
+from ...client._internal import database_of, running_loop
 from .._runtime._transaction_slots import SlotRequest, TransactionSlots
 from ._held_job import HeldJob, context_of, lease_lost
 
@@ -43,10 +43,13 @@ class TransactionSlot:
         # A nested transaction must not wait, because the enclosing one could then never end.
         if slots is None or has_pool or _enclosing.get() in slots:
             return
+        is_blocking = isinstance(client, Client)
+        if is_blocking and running_loop() is not None:
+            return  # the wait would block the coroutines that have the slots
         self._slots = slots
         while (wakeup := slots.acquire(self._request)) is not None:
             with self._timeout_suspended() as pause:
-                if isinstance(client, Client):
+                if is_blocking:
                     concurrent.futures.wait([wakeup], pause)
                 else:
                     await asyncio.wait([asyncio.wrap_future(wakeup)], timeout=pause)
