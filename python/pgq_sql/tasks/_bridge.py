@@ -20,11 +20,12 @@ from ..worker import Lost, Snooze
 from ..worker._internal import (
     _django,
     adopt,
+    call_interruptibly,
     continuing_here,
-    in_thread,
     log_failure,
     new_thread,
     note_loop,
+    outside_loop,
     run_until_done,
     uninterrupted,
 )
@@ -151,7 +152,7 @@ def _run_in_django_test(
 
 
 async def run_in_thread(function: Callable[[], object]) -> object:
-    """Return the result of a function that runs in a new thread."""
+    """Return the result of a function that runs in a new thread, or in a child's main thread."""
     if _django.in_test.get():
         from asgiref.sync import sync_to_async
 
@@ -162,18 +163,18 @@ async def run_in_thread(function: Callable[[], object]) -> object:
         try:
             activate_locale()
             with continuing_here(is_task=False):
-                outcome.result = function()
+                outcome.result = call_interruptibly(function)
         except BaseException as error:  # an asyncio future rejects StopIteration
             outcome.error = error
         finally:
             _django.close_connections()
 
     context = copy_context()
-    finished = in_thread(partial(context.run, run), "pgq-task")
+    finished = outside_loop(partial(context.run, run), "pgq-task")
     try:
         await asyncio.shield(finished)
     except asyncio.CancelledError:
-        # The thread cannot be interrupted, so it keeps its slot until the worker abandons it.
+        # A cancellation does not stop the thread, so it keeps its slot until it is abandoned.
         await finished
         outcome.error = None  # the cancellation takes its place
         raise

@@ -13,7 +13,7 @@ import pytest
 from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Consumer, Worker
 from support.apps import interrupted_app as app
 from support.commands.forked import start_module
-from support.postgres.servers import ROOT, wait_until
+from support.postgres.servers import wait_until
 from support.worker.workers import (
     SECOND,
     WAIT_TIMEOUT,
@@ -31,7 +31,6 @@ slow = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def environment(monkeypatch, client, conn, database):
     monkeypatch.setenv("PGQ_DSN", database)
-    monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     conn.execute("create table events (id serial, pid int, event text)")
     conn.execute("create table account as select 0 as charges")
 
@@ -187,7 +186,7 @@ def test_an_interruption_leaves_the_channels_intact(client, caplog, monkeypatch)
 TASKS = """
 from contextlib import contextmanager
 from datetime import timedelta
-from pgq_sql import Client
+from pgq_sql import AsyncClient, Client
 from pgq_sql.celery import App, Task
 from pgq_sql.tasks import Tasks
 from support.apps import interrupted_app
@@ -203,6 +202,12 @@ tasks = Tasks(Client(), lifespan=lifespan)
 async def coroutine() -> None:
     await interrupted_app.coroutine()
 
+async_tasks = Tasks(AsyncClient(), lifespan=lifespan)
+
+@async_tasks.task("sync", queue="q", timeout=timedelta(seconds=2))
+def sync() -> None:
+    interrupted_app.with_psycopg()
+
 class WithHook(Task):
     def after_return(self, *_):
         interrupted_app.note("hook")
@@ -214,14 +219,53 @@ def charge():
 
 
 @slow
-@pytest.mark.parametrize("task", ["coroutine", "celery"])
-def test_the_time_limit_of_a_task(client, conn, tmp_path, task):
+@pytest.mark.parametrize(
+    ("registry", "task"), [("tasks", "coroutine"), ("tasks", "celery"), ("async_tasks", "sync")]
+)
+def test_the_time_limit_of_a_task(client, conn, tmp_path, registry, task):
     (tmp_path / "shop.py").write_text(TASKS)
     client.enqueue("q", {}, headers={"task": task})
-    arguments = ["worker", "shop:tasks", "--processes=1"]
+    arguments = ["worker", f"shop:{registry}", "--processes=1"]
     with (
         never_charged(conn),
         start_module("pgq_sql", arguments, tmp_path, cwd=tmp_path, env=dict(os.environ)),
     ):
         wait_until(lambda: conn.execute("select from pgq_sql.dead_jobs").rowcount, WAIT_TIMEOUT)
         assert events(conn) == ["start", "finally", "end of lifespan"]
+
+
+SYNC_TASK = """
+import asyncio
+from contextlib import asynccontextmanager
+from pgq_sql import AsyncClient
+from pgq_sql.tasks import Tasks
+
+loops = []
+
+@asynccontextmanager
+async def lifespan():
+    loops.append(asyncio.get_running_loop())
+    yield
+
+tasks = Tasks(AsyncClient(), lifespan=lifespan)
+
+@tasks.task("sync", queue="q")
+def sync() -> None:
+    asyncio.run(asyncio.sleep(0))
+    asyncio.run_coroutine_threadsafe(asyncio.sleep(0), loops[0]).result()
+
+@tasks.task("coroutine", queue="q")
+async def coroutine() -> None:
+    assert asyncio.get_running_loop() is loops[0]
+"""
+
+
+@slow
+def test_a_sync_task_of_an_async_worker_can_use_event_loops(client, conn, tmp_path):
+    (tmp_path / "shop.py").write_text(SYNC_TASK)
+    jobs = [client.enqueue("q", {}, headers={"task": task}) for task in ["sync", "coroutine"] * 2]
+    arguments = ["worker", "shop:tasks", "--processes=1"]
+    with start_module("pgq_sql", arguments, tmp_path, cwd=tmp_path, env=dict(os.environ)):
+        wait_until(lambda: not states(conn), WAIT_TIMEOUT)
+    assert [client.get_job(job.job_id).state for job in jobs] == ["done"] * 4
+    assert "ERROR" not in (tmp_path / "stderr").read_text()

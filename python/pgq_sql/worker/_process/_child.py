@@ -46,10 +46,10 @@ from .._job._location import locate
 from .._job._settlements import released
 from .._job._sync_and_async import resolved
 from .._runners._context import adopt, current_call, reporting_waits
-from .._runners._loops import run_resuming
+from .._runners._main_thread import run_sharing_thread
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._failures import ended_by, log_failure, new_thread
-from .._runtime._interruption import Interrupter, uninterrupted
+from .._runtime._interruption import Interrupter, call_interruptibly, uninterrupted
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
 from ._channel import Channel, SharedFlag
@@ -270,7 +270,7 @@ class Executor:
         )
         run: Callable[..., object] = operator.call
         self._was_stopped = False
-        self._invoke: Callable[..., object] = partial(_django.call, parent.interrupter.call)
+        self._invoke: Callable[..., object] = partial(_django.call, call_interruptibly)
         if isinstance(client, AsyncClient):
             run = partial(_run_in_loop, stack.enter_context(event_loop(time.monotonic)))
             self._invoke = partial(
@@ -333,13 +333,15 @@ class Executor:
         self._parent.stop_timeout()
 
 
-def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:
+def _run_in_loop(
+    runner: asyncio.Runner, function: Callable[..., Any], *arguments: object
+) -> object:
     async def call() -> object:
         return await resolved(function(*arguments))
 
-    context = copy_context()
+    loop, context = runner.get_loop(), copy_context()
     try:
-        return run_resuming(loop, call(), context)
+        return run_sharing_thread(loop, loop.create_task(call(), context=context))
     finally:
         adopt(context)
 

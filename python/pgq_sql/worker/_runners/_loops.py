@@ -32,14 +32,25 @@ _thread = _Thread()
 
 def run_until_done(loop: asyncio.AbstractEventLoop, future: asyncio.Future[T]) -> T:
     """Like `loop.run_until_complete`, but resume the loop each time it ends early."""
+    try:
+        run_until_first(loop, future)
+        return future.result()
+    finally:
+        del future  # the traceback of its exception refers to this frame
+
+
+def run_until_first(loop: asyncio.AbstractEventLoop, *futures: asyncio.Future[Any]) -> None:
+    """Run the loop until one of the futures is done, and resume it each time it ends early."""
     finished = False
 
     def stop(_: object) -> None:
         nonlocal finished
-        finished = True
-        loop.stop()
+        if not finished:  # a second call could stop the next run of the loop
+            finished = True
+            loop.stop()
 
-    future.add_done_callback(stop)
+    for future in futures:
+        future.add_done_callback(stop)
     _thread.resumes_loop = True
     try:
         while not finished:
@@ -48,18 +59,16 @@ def run_until_done(loop: asyncio.AbstractEventLoop, future: asyncio.Future[T]) -
             except (SystemExit, KeyboardInterrupt) as error:
                 if _may_be_ctrl_c(error):
                     raise
-                if not (future.done() and not future.cancelled() and future.exception() is error):
+                ended = [one for one in futures if one.done() and not one.cancelled()]
+                if not any(one.exception() is error for one in ended):
                     _log_exit(error)
             else:
                 if not finished:
                     log_error("application code stopped the event loop, which the worker resumes")
     finally:
         _thread.resumes_loop = False
-        future.remove_done_callback(stop)
-    try:
-        return future.result()
-    finally:
-        del future  # the traceback of its exception refers to this frame
+        for future in futures:
+            future.remove_done_callback(stop)
 
 
 def run_resuming(

@@ -9,6 +9,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from ...client._internal import running_loop
+
 
 class Interrupted(KeyboardInterrupt):
     """Ends a handler that must stop. Its base class makes psycopg cancel a running statement."""
@@ -43,8 +45,18 @@ uninterrupted = _Thread()
 """The context for code that must not end halfway, such as the sending of a message."""
 
 
+def call_interruptibly(function: Callable[..., object], *arguments: object) -> object:
+    """Call a function. In a child's main thread, an interruption raises `Interrupted` in it."""
+    try:
+        uninterrupted.in_handler = True
+        uninterrupted.raise_if_due()
+        return function(*arguments)
+    finally:
+        uninterrupted.in_handler = False
+
+
 class Interrupter:
-    """Runs a child's handlers, and interrupts one. Create it in the main thread.
+    """Interrupts a child's handler. Create it in the main thread.
 
     An interruption applies to all later handlers too, because the child exits after it.
     """
@@ -59,15 +71,6 @@ class Interrupter:
         """Interrupt the running or the next handler. Call this from another thread."""
         self._requests += 1
         signal.pthread_kill(self._main_thread, _interrupt_signal())
-
-    def call(self, handler: Callable[[object], object], work: object) -> object:
-        """Call a handler, in which an interruption raises `Interrupted`."""
-        try:
-            uninterrupted.in_handler = True
-            uninterrupted.raise_if_due()
-            return handler(work)
-        finally:
-            uninterrupted.in_handler = False
 
     async def call_async(self, handler: Callable[[object], object], work: object) -> object:
         """Await a handler, which an interruption cancels."""
@@ -85,11 +88,11 @@ class Interrupter:
             return  # another program has sent the signal
         is_repeated, self._handled = self._handled > 0, self._requests
         if self._task is not None:
-            self._task.get_loop().call_soon_threadsafe(self._cancel)
-            if not is_repeated or asyncio.current_task(self._task.get_loop()) is None:
-                return
-            # A task is blocking the loop, which therefore cannot deliver a cancellation.
-            uninterrupted.in_handler = True
+            loop = self._task.get_loop()
+            loop.call_soon_threadsafe(self._cancel)
+            if is_repeated and running_loop() is loop and asyncio.current_task(loop) is not None:
+                # A task is blocking the loop, which therefore cannot deliver a cancellation.
+                uninterrupted.in_handler = True
         uninterrupted.is_due = True
         uninterrupted.raise_if_due()
 
