@@ -399,6 +399,7 @@ set local pgq_install.added_functions = '{
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)", "_has_succeeded(bigint)",
+"_has_successor(declared_schedule,timestamp with time zone)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
@@ -5512,6 +5513,7 @@ begin
     '_has_failed(job)',
     '_has_months(interval)',
     '_has_succeeded(bigint)',
+    '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
@@ -35769,6 +35771,38 @@ $$;
 
 comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
+-- _has_successor: returns whether another release of a schedule's application has removed or
+-- replaced the schedule, and serves its queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  That release may lack a queue of the last declarer, which then never has a worker again.
+create or replace function _has_successor(declared declared_schedule, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule s
+    join schedule_owner o on o.schedule = s.name
+    join schedule_report successor on successor.application = o.application
+    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
+      and successor.silent_at > clock and isfinite(successor.silent_at)
+      -- Unrelated services may have one default name. Its later worker must therefore have taken
+      -- over the queue, and declare a schedule for it that the last declarer lacked.
+      and (o.state = 'undeclared' or exists (
+        select from schedule_report declarer
+        join schedule other on successor.schedules ? other.name and other.queue = s.queue
+        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
+          and declarer.first_seen_at < successor.first_seen_at
+          and not declarer.schedules ? other.name)));
+end
+$$;
+
+comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
+
 -- _record_declarer: makes a worker the last declarer of the schedules that have no live one.
 --
 -- Locks:  the rows of declared_schedule and schedule that change (SKIP LOCKED). The worker's next
@@ -35901,12 +35935,12 @@ begin
     return;
   end if;
 
-  if declared.dormant_since is null and not exists (
+  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
     select from unnest(declared.queues) q
     where not exists (
       -- A worker without regular reports may have crashed long ago.
       select from schedule_report r
-      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q)))
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
   then
     update declared_schedule d
     set dormant_since = clock,
@@ -36027,7 +36061,8 @@ begin
   where not exists (
       select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
     -- A review reads all reports, so each worker does those of its own queues.
-    and exists (select from unnest(d.queues) q where _serves_queue(report.queues, q));
+    and d.queues is not null
+    and exists (select from unnest(d.queues || s.queue) q where _serves_queue(report.queues, q));
   return true;
 end
 $$;
@@ -36041,6 +36076,10 @@ Returns false if `schedules` is null and the instance is unknown; call it again 
 A declared schedule becomes dormant when no live worker declares it, although each queue of its last
 declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
 declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+
+A release may also remove a queue. A live worker of the same application on the schedule's own queue
+therefore suffices in two cases: a named application has removed the schedule, or that worker
+started later, shares the queue with the last declarer, and declares another schedule for it.
 
 A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
 So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
@@ -45608,6 +45647,23 @@ begin
     and r.first_seen_at <= clock - _rollout_period()
   group by e.key
   having count(distinct e.value) > 1;
+
+  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
+    'the live workers that declare it have another definition than the one in force',
+    'Start one of them with --force-schedules. Keep the payload constant.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  join declared_schedule d on d.schedule = s.name
+  join schedule_report r on r.schedules ? s.name
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock)
+  group by s.name, o.digest
+  -- The previous query reports workers that differ from each other.
+  having count(distinct r.schedules ->> s.name) = 1
+    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
+    and min(r.first_seen_at) <= clock - _rollout_period();
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),

@@ -66,6 +66,23 @@ begin
   group by e.key
   having count(distinct e.value) > 1;
 
+  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
+    'the live workers that declare it have another definition than the one in force',
+    'Start one of them with --force-schedules. Keep the payload constant.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  join declared_schedule d on d.schedule = s.name
+  join schedule_report r on r.schedules ? s.name
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock)
+  group by s.name, o.digest
+  -- The previous query reports workers that differ from each other.
+  having count(distinct r.schedules ->> s.name) = 1
+    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
+    and min(r.first_seen_at) <= clock - _rollout_period();
+
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,

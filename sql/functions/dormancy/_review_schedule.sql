@@ -40,12 +40,12 @@ begin
     return;
   end if;
 
-  if declared.dormant_since is null and not exists (
+  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
     select from unnest(declared.queues) q
     where not exists (
       -- A worker without regular reports may have crashed long ago.
       select from schedule_report r
-      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q)))
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
   then
     update declared_schedule d
     set dormant_since = clock,

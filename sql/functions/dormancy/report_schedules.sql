@@ -74,7 +74,8 @@ begin
   where not exists (
       select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
     -- A review reads all reports, so each worker does those of its own queues.
-    and exists (select from unnest(d.queues) q where _serves_queue(report.queues, q));
+    and d.queues is not null
+    and exists (select from unnest(d.queues || s.queue) q where _serves_queue(report.queues, q));
   return true;
 end
 $$;
@@ -88,6 +89,10 @@ Returns false if `schedules` is null and the instance is unknown; call it again 
 A declared schedule becomes dormant when no live worker declares it, although each queue of its last
 declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
 declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+
+A release may also remove a queue. A live worker of the same application on the schedule's own queue
+therefore suffices in two cases: a named application has removed the schedule, or that worker
+started later, shares the queue with the last declarer, and declares another schedule for it.
 
 A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
 So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within

@@ -63,6 +63,7 @@ begin
     '_has_failed(job)',
     '_has_months(interval)',
     '_has_succeeded(bigint)',
+    '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',

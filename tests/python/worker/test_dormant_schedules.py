@@ -49,3 +49,19 @@ def test_a_worker_resends_a_list_that_the_database_has_lost(client, conn):
         wait_until(lambda: conn.execute("delete from pgq_sql.schedule_report").rowcount)
         lists = "select from pgq_sql.schedule_report where schedules ? 'bill'"
         wait_until(lambda: conn.execute(lists).rowcount)
+
+
+def test_doctor_reports_a_definition_that_no_live_worker_has(client, conn):
+    def service(payload):
+        schedule = Schedule("clean", "q", cron=NEVER, payload=payload, headers={"zone": "é"})
+        return Worker(client, {"q": print}, schedules=[schedule])
+
+    def conflicts(workers):
+        age = "update pgq_sql.schedule_report set first_seen_at = now() - interval '2 hours'"
+        wait_until(lambda: conn.execute(age).rowcount == workers)
+        return [one.subject for one in client.doctor() if one.finding == "conflicting schedule"]
+
+    with running(service("shop")):
+        assert conflicts(1) == []
+        service("crm").run(until_idle=True)
+        assert conflicts(2) == ['schedule "clean"']

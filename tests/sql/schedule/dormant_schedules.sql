@@ -116,6 +116,29 @@ select is(pg_temp.dormant(), '', 'a worker without reports keeps its schedules')
 select pg_temp.stop('quiet');
 select is(pg_temp.dormant(), 'a');
 
+-- The next release has no queue r.
+select pg_temp.reset(), pg_temp.start('old', 'a', '{q,r}'), pg_temp.pass('1 s');
+select pg_temp.start('new', 'b'), pg_temp.stop('old'), pg_temp.pass('1 min', 'new');
+select is(pg_temp.fired(), 'b', 'a renamed schedule stops although a queue was removed');
+
+select pg_temp.reset(), pg_temp.start('old', 'a'), pg_temp.stop('old'), pg_temp.pass('1 s');
+select pg_temp.start('new', 'b', '{q,r}'), pg_temp.stop('new'), pg_temp.pass('1 s');
+select pg_temp.start('rollback', 'a'), pg_temp.pass('1 min', 'rollback');
+select is(pg_temp.fired(), 'a', 'so does the new name if a rollback removes a queue');
+
+select pg_temp.reset(), pg_temp.start('old', 'a', '{r}', 'shop'), pg_temp.stop('old');
+select pg_temp.start('new', '', app => 'shop'), pg_temp.pass('1 min', 'new');
+select is(pg_temp.fired(), '', 'so does a schedule that a named application has removed');
+
+select pg_temp.reset(), pg_temp.start('own', 'a', '{r}'), pg_temp.stop('own'), pg_temp.pass('1 s');
+select pg_temp.start('namesake', 'b'), pg_temp.pass('1 min', 'namesake');
+select is(pg_temp.fired(), 'ab', 'the service that has the queue is no successor');
+
+select pg_temp.reset(), pg_temp.start('own', 'a', '{q,r}'), pg_temp.stop('own');
+select pg_temp.pass('1 s'), pg_temp.start('namesake', ''), pg_temp.start('crm', 'b', app => 'crm');
+select pg_temp.pass('1 min', 'namesake', 'crm');
+select is(pg_temp.fired(), 'ab', 'nor is a service that only shares the queue');
+
 -- A worker of the previous release calls only declare_schedules and report_worker.
 select pg_temp.reset(), pg_temp.start('new', '', app => 'django');
 select declare_schedules('django', pg_temp.list('a')), pg_temp.pass('1 s', 'new');
@@ -135,7 +158,9 @@ select pg_temp.pass('59 min', 'shop', 'crm'), pg_temp.fired();
 select is(pg_temp.found(), null);
 select pg_temp.pass('1 min', 'shop', 'crm');
 select is(pg_temp.found(), 'conflicting schedule');
-select pg_temp.stop('crm');
+select pg_temp.stop('crm'), pg_temp.start('renamed', 'b', '{r}', payload => 1);
+select is(pg_temp.found(), 'conflicting schedule', 'the stopped worker''s definition is in force');
+select declare_schedules('default:app', pg_temp.list('a'), force => true);
 select is(pg_temp.found(), null);
 
 select is(report_schedules('unknown', '{q}'), false);
