@@ -12803,6 +12803,8 @@ begin
     order by s.name collate "C"
   loop
     name := item.name;
+    -- A schedule that only the newer list has stops with its workers, so a rollback needs no force.
+    continue when refused and item.definition is null and prune is not true;
     -- A schedule that was deleted while dormant returns, and stops again with the old worker.
     if refused and (item.present or item.declared_digest is not null) then
       outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
@@ -12856,7 +12858,7 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
   it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no existing schedule.
+  hour ago. The call changes no existing schedule. Without `prune`, it returns only listed ones.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
 
 Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker

@@ -99,6 +99,8 @@ from declare_schedules('shop', pg_temp.list('b'), prune => true) where name = 'a
 select report_schedules('new', '{q}'), pg_temp.stop('old'), pg_temp.pass('2 min', 'new');
 select pg_temp.start('refused', 'a', app => 'shop');
 select is(pg_temp.dormant() || pg_temp.fired(), 'bb', 'a refused rollback revives and skips too');
+select is(array(select name || ' ' || outcome from declare_schedules('shop', pg_temp.list('a'))),
+  '{a unchanged}', 'such a rollback is not told to use force');
 select pg_temp.stop('refused'), report_schedules('new', '{q}', prune => true);
 select is(array(select name from schedules), '{b}', 'pruning deletes a dormant schedule');
 select pg_temp.start('refused again', 'a', app => 'shop');
