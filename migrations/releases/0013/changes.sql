@@ -10034,12 +10034,12 @@ begin
   join declared_schedule d on d.schedule = s.name
   join schedule_report r on r.schedules ? s.name
   where r.silent_at > clock and isfinite(r.silent_at)
-    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock)
-  group by s.name, o.digest
+  group by s.name, o.digest, d.schedule
   -- The previous query reports workers that differ from each other.
   having count(distinct r.schedules ->> s.name) = 1
     and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
-    and min(r.first_seen_at) <= clock - _rollout_period();
+    and min(r.first_seen_at) <= clock - _rollout_period()
+    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock);
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
