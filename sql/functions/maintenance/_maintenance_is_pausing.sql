@@ -23,6 +23,10 @@ begin
   if seconds_left <= 0 or seconds_left > _max_maintenance_pause() then
     return false;
   end if;
+  -- An expired job is due but cannot run. The head passes it only when it moves next.
+  if _starts_with_expired_job(queue_id, clock) then
+    return false;
+  end if;
   return exists (
     select
     from queue q
