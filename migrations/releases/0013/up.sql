@@ -8,7 +8,7 @@ begin
     {done_job_legacy, exclusive}, {mark, comment}, {throttle, comment},
     {group_throttle, comment}, {queue, share row exclusive}, {given_retry_limit, comment},
     {crash_count, comment}, {stopped_attempt, comment}, {stopping_lease, comment},
-    {jobs, comment}, {queues, comment}, {schedules, access exclusive}, {schedule, comment},
+    {jobs, comment}, {queues, comment}, {schedules, view}, {schedule, comment},
     {schedule_owner, comment}}');
 end $$;
 

@@ -48,8 +48,11 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
   perform _delete_dormant_schedules(array(
-    select d.name from dormant_schedules d
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
     where d.dormant_since < _now() - interval '30 days'
     limit n));
   fired := _fire_due_schedules(n);
