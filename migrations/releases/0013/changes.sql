@@ -5571,8 +5571,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start, the
-  -- count of crashes and an exemption from it pass to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start,
+  -- the count of crashes and an exemption from it pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -5818,6 +5818,10 @@ declare
 begin
   -- An end that is further away means that the clock was set back.
   if seconds_left <= 0 or seconds_left > _max_maintenance_pause() then
+    return false;
+  end if;
+  -- An expired job is due but cannot run. The head passes it only when it moves next.
+  if _starts_with_expired_job(queue_id, clock) then
     return false;
   end if;
   return exists (
@@ -16491,8 +16495,11 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
   perform _delete_dormant_schedules(array(
-    select d.name from dormant_schedules d
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
     where d.dormant_since < _now() - interval '30 days'
     limit n));
   fired := _fire_due_schedules(n);

@@ -50,8 +50,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start, the
-  -- count of crashes and an exemption from it pass to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start,
+  -- the count of crashes and an exemption from it pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j

@@ -67,7 +67,7 @@ def _recording(job):
     append(None)
     try:
         yield
-    except asyncio.CancelledError:
+    except (asyncio.CancelledError, KeyboardInterrupt):  # The second stops a child's handler.
         append("cancelled")
         raise
     except (Snooze, JobWaiting):

@@ -90,7 +90,6 @@ EQUIVALENT = {
         "both branches return 0 at the boundary"
     ),
     "_head_is_stalled/fence/j.lease_until is null": "_park_blocked_groups repeats the check",
-    "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_interface/grant/_now": "_now only returns the time",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",

@@ -12,8 +12,8 @@ EXPECTED_ASPECTS = ("jobs", "results", "progress", "errors", "steps", "rows", "n
 
 PERMITTED = {
     "stop": (
-        ("howto/timeouts.md", "Without children, it cancels a coroutine."),
-        ("howto/timeouts.md", "It cannot stop a sync handler that runs in a thread"),
+        ("howto/timeouts.md", "The worker cancels a coroutine, and stops a task in a"),
+        ("howto/timeouts.md", "A thread, which is the default, runs on"),
         ("howto/workers.md", "Interrupts the task"),
         ("howto/processes.md", "A coroutine is cancelled instead"),
     ),

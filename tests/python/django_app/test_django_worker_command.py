@@ -67,9 +67,9 @@ def test_children_run_discovered_tasks_and_each_line_is_logged_once(shop, conn):
     assert conn.execute("select count(*) from pgq_sql.schedules").fetchone()[0] == 1
 
 
-def test_a_missing_queue_calls_for_migrate(shop):
-    done = shop.manage("pgq", "worker", "--until-idle", status=1)
-    assert done.stderr.endswith("run: manage.py migrate\n")
+def test_the_worker_creates_a_missing_queue(shop):
+    done = shop.manage("pgq", "worker", "--until-idle")
+    assert "queue mail: created" in done.stderr
 
 
 def test_plain_pgq_sets_django_up_and_follows_its_logging(shop):
