@@ -5,12 +5,14 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
+from base64 import b64encode
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import cache
 from http.client import HTTPConnection
 from os import environ
+from secrets import token_hex
 from statistics import median
 from urllib.parse import urlsplit
 
@@ -23,6 +25,8 @@ SMALL, LARGE, WIDE = "1,000 jobs", "1,000,000 jobs", "1,000 queues"
 ACK = "pgq_sql.ack_many(array_agg(job_id), array_agg(token))"
 FAIL = """pgq_sql.dead_letter_many(
     array_agg(job_id), array_agg(token), array_agg('TimeoutError: order ' || job_id))"""
+_PASSWORD = token_hex()
+_LOGIN = {"Authorization": "Basic " + b64encode(f":{_PASSWORD}".encode()).decode()}
 
 
 def measure(server: Server, scale: float) -> Round:
@@ -63,7 +67,7 @@ def _batches(total: int) -> list[int]:
 def _dashboard(database: Server) -> Iterator[str]:
     """Run `pgq web`, and return its host and port."""
     command = [sys.executable, "-m", "pgq_sql", "web", "--port=0", f"--dsn={database.dsn}"]
-    env = {name: value for name, value in environ.items() if name != "PGQ_WEB_PASSWORD"}
+    env = environ | {"PGQ_WEB_PASSWORD": _PASSWORD}
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=env) as process:
         try:
             assert process.stdout
@@ -76,7 +80,7 @@ def _dashboard(database: Server) -> Iterator[str]:
 def _milliseconds(host: str, path: str) -> float:
     start = time.monotonic()
     with closing(HTTPConnection(host, timeout=TIMEOUT)) as connection:
-        connection.request("GET", path)
+        connection.request("GET", path, headers=_LOGIN)
         response = connection.getresponse()
         response.read()
     if response.status != 200:

@@ -11,6 +11,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from support.commands.forked import start_module
 from support.integrations.django_project import TIMEOUT
+from support.integrations.web import logged_in
 from support.postgres.servers import wait_until
 
 BACKEND = """
@@ -117,7 +118,8 @@ def test_async_worker_with_metrics(start_and_rotate, client):
 @pytest.mark.slow
 def test_web(start_and_rotate, client):
     client.create_queue("unserved")
-    assert "unserved" in page(start_and_rotate(r"http://\S+/", "web", "--port=0"))
+    with logged_in(start_and_rotate(r"http://\S+token=\w+", "web", "--port=0")) as http:
+        assert "unserved" in http.get("/").text
 
 
 @pytest.mark.slow

@@ -9,11 +9,11 @@ import tomllib
 
 import psycopg
 import pytest
-from httpx2 import get
 
 from support.commands.console import until_ctrl_c
 from support.install.install_methods import run
 from support.install.releases import tree, versions
+from support.integrations.web import logged_in
 from support.pages import code, queue_is_empty, run_sql, session, shows, text_of
 from support.postgres import servers
 from support.postgres.servers import wait_until
@@ -46,10 +46,10 @@ def test_python(empty_database, tmp_path, monkeypatch, written_for):
     ((command, expected),) = session(f"{start}#Open the dashboard")
     with until_ctrl_c(f"{command} --port 0", tmp_path / "web.log") as log:
         wait_until(lambda: "\n" in log(), timeout=60, message="the dashboard's address")
-        (port,) = re.findall(r":(\d+)/", log())
-        assert log() == expected.replace("8642", port)
-        (url,) = re.findall(r"<(http:\S+)>", text_of(f"{start}#Open the dashboard"))
-        page = get(url.replace("8642", port), timeout=60, trust_env=False)
+        (url,), (shown,) = (re.findall(r"http:\S+", text) for text in (log(), expected))
+        assert log() == expected.replace(shown, url)
+        with logged_in(url) as http:
+            page = http.get("/jobs/1")
 
     assert page.status_code == 200
     assert "the mail server is down" in page.text

@@ -11,7 +11,7 @@ import httpx2
 import pytest
 
 from support.commands.cli import UNREACHABLE, assert_usage_error, pgq
-from support.integrations.web import running
+from support.integrations.web import logged_in, running
 from support.postgres.servers import wait_until
 
 PGQ = (sys.executable, "-m", "pgq_sql")
@@ -48,14 +48,14 @@ def test_missing_extra(monkeypatch):
 
 
 @pytest.mark.slow
-def test_options_and_host_check(client, database):
+def test_options_and_token(client, database):
     job_id = client.enqueue("q", "confidential").job_id
     options = ("--port=0", "--read-only", "--hide-payloads", "--json")
-    with running(*PGQ, "web", *options, PGQ_DSN=database) as url:
-        text = get(f"{url}/jobs/{job_id}").raise_for_status().text
+    with running(*PGQ, "web", *options, PGQ_DSN=database) as url, logged_in(url) as http:
+        text = http.get(f"/jobs/{job_id}").raise_for_status().text
         assert "confidential" not in text
         assert "/cancel" not in text
-        assert get(url, headers={"host": "other.test"}).status_code == 403
+        assert get(http.base_url.join(f"/jobs/{job_id}")).status_code == 403
 
 
 @pytest.mark.slow
@@ -99,7 +99,7 @@ def test_demo_has_traffic_and_drops_its_queues(conn, database):
     """
     with running(*PGQ, "demo", "--web", "--port=0", stop=signal.SIGTERM, PGQ_DSN=database) as url:
         wait_until(lambda: conn.execute(done).fetchone() == (3,), 60)
-        assert "demo-webhooks" in get(url).text
+        assert "demo-webhooks" in get(url, follow_redirects=True).text
         assert conn.execute(named).fetchone() == (4, True)
         wait_until(lambda: conn.execute(errors).fetchone(), 60)
         (error,) = conn.execute(errors).fetchone()

@@ -17,7 +17,7 @@ from starlette.responses import RedirectResponse
 from starlette.testclient import TestClient
 
 from pgq_sql.web import create_app
-from pgq_sql.web._access._security import loopback_auth
+from pgq_sql.web._access._security import token_auth
 from pgq_sql.web._routes import ROUTES
 from support.commands.cli import UNREACHABLE
 from support.postgres.servers import wait_until
@@ -82,14 +82,28 @@ def test_only_true_accepts_a_request():
         opened(auth=lambda _: "anonymous").get(STYLE)
 
 
-def test_host_header():
-    local = ["localhost", "LOCALHOST:80", "127.0.0.1:8642", "[::1]", "[::1]:8642"]
-    other = ["", "other.test", "localhost.other.test", "127.0.0.1.other.test", "a@localhost"]
-    with opened(auth=loopback_auth) as http:
-        accepted = [
-            one for one in local + other if http.get(STYLE, headers={"host": one}).is_success
-        ]
-    assert accepted == local
+def test_a_token_is_exchanged_for_a_cookie():
+    with opened(auth=token_auth("right")) as http:
+        for query in ("", "?token=", "?token=wrong", "?token=righ", "?token=é"):
+            assert http.get(STYLE + query).status_code == 403
+        assert not http.cookies
+        login = http.get(f"{STYLE}?a=1&token=right", follow_redirects=False)
+        assert login.headers["location"].endswith(f"{STYLE}?a=1")
+        assert "HttpOnly" in login.headers["set-cookie"]
+        assert http.get(STYLE).is_success
+    with opened(auth=token_auth("after-a-restart")) as restarted:
+        restarted.cookies = http.cookies
+        assert restarted.get(STYLE).status_code == 403
+
+
+def test_dashboards_on_two_ports_keep_their_cookies():
+    first, second = (f"http://localhost:{port}{STYLE}" for port in (1, 2))
+    with opened(auth=token_auth("a")) as one, opened(auth=token_auth("b")) as other:
+        one.get(f"{first}?token=a")
+        other.cookies = one.cookies
+        assert other.get(f"{second}?token=b").status_code == 303
+        one.cookies = other.cookies
+        assert one.get(first).is_success
 
 
 def test_changes_require_post_a_token_and_the_same_origin(client, database):

@@ -10,6 +10,7 @@ import tempfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import httpx2
 import pytest
 
 from support.postgres.servers import wait_until
@@ -64,7 +65,7 @@ def running(*command, cwd=None, stop=signal.SIGINT, **env):
 
         def url():
             assert process.poll() is None, output()
-            return re.search(r"http://127\.0\.0\.1:\d+", output())
+            return re.search(r"http://127\.0\.0\.1:\d+(/\?token=\w+)?", output())
 
         try:
             wait_until(url, 60, message="the server's URL")
@@ -77,6 +78,14 @@ def running(*command, cwd=None, stop=signal.SIGINT, **env):
                 os.killpg(process.pid, signal.SIGKILL)
 
 
+@contextmanager
+def logged_in(url):
+    """Open the URL that `pgq web` has printed, and return an HTTP client that has its cookie."""
+    with httpx2.Client(base_url=url.partition("?")[0], trust_env=False, timeout=60) as http:
+        assert http.get(url).status_code == 303
+        yield http
+
+
 def browse_and_pause(page, url, client):
     """Pause the queue "q" from the overview. Every request must succeed, under `url`."""
     responses = []
@@ -87,7 +96,8 @@ def browse_and_pause(page, url, client):
     page.get_by_role("button", name="Resume").wait_for()
     assert client.resume_queue("q")
     assert {"script", "stylesheet"} <= {one.request.resource_type for one in responses}
-    wrong = [one.url for one in responses if one.status >= 400 or not one.url.startswith(url)]
+    root = url.partition("?")[0]
+    wrong = [one.url for one in responses if one.status >= 400 or not one.url.startswith(root)]
     assert not wrong, wrong
 
 

@@ -1,6 +1,7 @@
 """Serves the dashboard, for `pgq web` and `pgq demo --web`."""
 
 import os
+import secrets
 import socket
 import sys
 from importlib import import_module
@@ -47,18 +48,20 @@ def serve(listener: socket.socket, target: Target, as_json: bool, **options: Any
     import uvicorn
 
     from ...web import create_app
-    from ...web._access._security import loopback_auth
+    from ...web._access._security import token_auth
     from ...worker._internal import handle_signals
 
     password = os.environ.get(PASSWORD)
-    auth = None if password else loopback_auth
+    # Every user of the machine can connect to a loopback address.
+    token = secrets.token_hex(16)
+    auth, query = (None, "") if password else (token_auth(token), f"?token={token}")
     try:
         app = create_app(target, password=password, auth=auth, **options)
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
     config = uvicorn.Config(app, log_level="warning", ws="none", timeout_graceful_shutdown=10)
     host, port = listener.getsockname()[:2]
-    url = f"http://[{host}]:{port}/" if ":" in host else f"http://{host}:{port}/"
+    url = f"http://[{host}]:{port}/{query}" if ":" in host else f"http://{host}:{port}/{query}"
     server = uvicorn.Server(config)
 
     # This handler runs before uvicorn has set its own, and when uvicorn repeats the signal at its

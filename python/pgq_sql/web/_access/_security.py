@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, quote
 from starlette.datastructures import FormData, MutableHeaders
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import PlainTextResponse, Response
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.types import Message, Send
 
 from .._common._blocking import run_blocking
@@ -45,12 +45,27 @@ def is_loopback(host: str) -> bool:
         return host.lower() == "localhost"
 
 
-def loopback_auth(request: Request) -> bool | Response:
-    """Accept a loopback Host header. Any site can make its own name resolve to 127.0.0.1."""
-    host = re.sub(r":\d+$", "", request.headers.get("host", "")).strip("[]")
-    return is_loopback(host) or PlainTextResponse(
-        "Open the dashboard as localhost, or set PGQ_WEB_PASSWORD to use another host name.", 403
-    )
+def token_auth(token: str) -> Auth:
+    """Return a callback that accepts the token in the URL once, and afterwards in a cookie."""
+
+    def is_valid(given: str) -> bool:
+        return secrets.compare_digest(given.encode(), token.encode())
+
+    def check(request: Request) -> bool | Response:
+        # A browser shares cookies between ports, and each dashboard has its own token.
+        port = re.search(r":(\d+)$", request.headers.get("host", ""))
+        cookie = f"pgq_token_{port[1] if port else ''}"
+        if is_valid(request.query_params.get("token", "")):
+            # The redirect keeps the token out of the links that users copy.
+            response = RedirectResponse(request.url.remove_query_params("token"), 303)
+            response.set_cookie(cookie, token, httponly=True, samesite="lax")
+            return response
+        return is_valid(request.cookies.get(cookie, "")) or PlainTextResponse(
+            "Open the URL that pgq has printed. It contains a token, which changes at each start.",
+            403,
+        )
+
+    return check
 
 
 def basic_credentials(request: Request) -> tuple[bytes, bytes]:

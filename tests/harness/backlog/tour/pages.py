@@ -31,6 +31,7 @@ def dashboard(stage, known):
             chromium() as browser,
             checked_page(browser, base_url=url) as page,
         ):
+            page.goto(url)  # exchanges the token for a cookie
             yield Browser(stage, known, page)
     except (Error, pytest.skip.Exception) as error:
         # A timeout or a missing browser fails this incident, and the others still run.
