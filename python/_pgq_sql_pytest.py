@@ -78,10 +78,10 @@ def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
         with _servers.temporary() as dsn:
             yield dsn
     elif failure is not None:
-        # A skip would hide that pytest-postgresql's server is broken.
         raise failure
     else:
-        pytest.skip(f"{NO_SERVER}\n{unusable_installations()}".strip())
+        # A suite whose tests were skipped would pass.
+        pytest.fail(f"{NO_SERVER}\n{unusable_installations()}".strip(), pytrace=False)
 
 
 @pytest.fixture(scope="session")

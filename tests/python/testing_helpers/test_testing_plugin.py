@@ -199,14 +199,14 @@ class TestServerSelection:
         result.assert_outcomes(errors=1)
         result.stdout.fnmatch_lines(["*/nowhere*"])
 
-    def test_skips_without_a_server(self, run):
-        result = run("-rs")
-        result.assert_outcomes(skipped=1)
-        result.stdout.fnmatch_lines(["SKIPPED*no PostgreSQL to test on*--pgq-dsn*PGQ_TEST_DSN*"])
+    def test_fails_without_a_server(self, run):
+        result = run()
+        result.assert_outcomes(errors=1)
+        result.stdout.fnmatch_lines(["*no PostgreSQL to test on*--pgq-dsn*PGQ_TEST_DSN*"])
 
     def test_no_server_program(self, run, monkeypatch):
         monkeypatch.setenv("PATH", "/nowhere")
-        run(*POSTGRESQL, "--postgresql-exec=/nowhere").assert_outcomes(skipped=1)
+        run(*POSTGRESQL, "--postgresql-exec=/nowhere").assert_outcomes(errors=1)
 
     def test_a_broken_server_program_is_an_error(self, pytester, run):
         program = pytester.path / "pg_ctl"
