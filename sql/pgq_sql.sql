@@ -9430,6 +9430,7 @@ declare
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
+    "needs_task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
@@ -9453,7 +9454,8 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'needs_task', 'state',
+        'task')
       and value in ('""', '[]', '{}')
     then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
@@ -32997,6 +32999,7 @@ declare
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
+  needed_task constant jsonb := filter -> 'needs_task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
@@ -33009,18 +33012,20 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at, true as may_run
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null, d.dead_at
+      null, false, d.dedup_key, d.settings, null, d.dead_at, true
     from dead_job d
     union all
     select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null, d.done_at
+      null, false, d.dedup_key, d.settings, null, d.done_at,
+      -- A redrive restores the jobs that the death has cancelled.
+      d.restore_data ? 'cause' and d.keep_until >= _until_cause_ends()
     from done_job d
   ),
   selected as not materialized (
@@ -33073,6 +33078,14 @@ begin
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
+      and (needed_task is null or s.may_run and (needed_task = s.headers -> 'task'
+        or needed_task = (
+          select h.on_failure #> '{headers,task}' from failure_hook h where h.job_id = s.id)
+        -- A dead letter and a job in an outbox have the job that they stand for as their payload.
+        or (_is_dead_letter(s.payload)
+            or s.headers ? 'queue' and s.payload ?& '{id,payload,options}')
+          and needed_task in (
+            s.payload #> '{headers,task}', s.payload #> '{options,on_failure,headers,task}')))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
       and (only_reason is null or only_reason = case
@@ -34298,6 +34311,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
+- `needs_task`: The job runs this task or names it in `on_failure`, and is live, dead, or cancelled
+  until a redrive. Dead letters and the jobs of an outbox count as the jobs that they contain.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
 - `arguments`: An object of names and values that the payload, or a dead letter's original one, has
   at the top level or nested. Digits match a number or a string.

@@ -18,6 +18,9 @@ class JobFilter(TypedDict, total=False):
     test the time since the enqueue. `task` must equal the header `task`, or a dead letter's
     original one.
 
+    `needs_task` selects the jobs that run this task or name it in `on_failure`, unless they have
+    ended and no redrive can restore them.
+
     `arguments` has names and values that the payload, or a dead letter's original one, must have
     at the top level or nested. `any_argument` is a value under any name. Digits match a number or
     a string.
@@ -39,9 +42,10 @@ class JobFilter(TypedDict, total=False):
     state: State | Substate | list[State] | list[Substate] | list[State | Substate]
     ids: list[int]
     parent_id: int
-    external_id: str | UUID
-    dedup_key: str
+    external_id: str | int | UUID
+    dedup_key: str | int | UUID
     task: str
+    needs_task: str
     payload_has: object
     arguments: Mapping[str, str | float]
     any_argument: str | float
@@ -49,7 +53,7 @@ class JobFilter(TypedDict, total=False):
     error_has: str
     error_pattern: str
     reason: str
-    group_key: str
+    group_key: str | int | UUID
     worker: str
     older_than: timedelta
     newer_than: timedelta

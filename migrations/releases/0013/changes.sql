@@ -1238,6 +1238,96 @@ begin
 end
 $$;
 
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "arguments": ["object"],
+    "any_argument": ["string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number", "string"],
+    "external_id": ["string"],
+    "dedup_key": ["string"],
+    "task": ["string"],
+    "needs_task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"],
+    "ended_within": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'needs_task', 'state',
+        'task')
+      and value in ('""', '[]', '{}')
+    then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e, _id_as_number(e) id
+        where case when id::text ~ '^-?[0-9]+$' then abs(id::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'arguments' then
+      if exists (
+        select from jsonb_each(value) a (name, wanted)
+        where a.name = '' or not types -> 'any_argument' ? jsonb_typeof(a.wanted))
+      then
+        raise exception 'filter key arguments must map names to strings, numbers or booleans'
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200)),
+            hint = 'To match an object, an array or null, use payload_has.';
+      end if;
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than', 'ended_within') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
 create or replace function _check_move(queues text[])
 returns bigint[]
 language plpgsql
@@ -9809,6 +9899,7 @@ declare
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
+  needed_task constant jsonb := filter -> 'needs_task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
@@ -9821,18 +9912,20 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at, true as may_run
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null, d.dead_at
+      null, false, d.dedup_key, d.settings, null, d.dead_at, true
     from dead_job d
     union all
     select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null, d.done_at
+      null, false, d.dedup_key, d.settings, null, d.done_at,
+      -- A redrive restores the jobs that the death has cancelled.
+      d.restore_data ? 'cause' and d.keep_until >= _until_cause_ends()
     from done_job d
   ),
   selected as not materialized (
@@ -9885,6 +9978,14 @@ begin
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
+      and (needed_task is null or s.may_run and (needed_task = s.headers -> 'task'
+        or needed_task = (
+          select h.on_failure #> '{headers,task}' from failure_hook h where h.job_id = s.id)
+        -- A dead letter and a job in an outbox have the job that they stand for as their payload.
+        or (_is_dead_letter(s.payload)
+            or s.headers ? 'queue' and s.payload ?& '{id,payload,options}')
+          and needed_task in (
+            s.payload #> '{headers,task}', s.payload #> '{options,on_failure,headers,task}')))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
       and (only_reason is null or only_reason = case
@@ -13849,6 +13950,45 @@ begin
   where q.version = held.settings;
 end
 $$;
+
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states, including the substates of `count_substates`.
+- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `needs_task`: The job runs this task or names it in `on_failure`, and is live, dead, or cancelled
+  until a redrive. Dead letters and the jobs of an outbox count as the jobs that they contain.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
+  at the top level or nested. Digits match a number or a string.
+- `any_argument`: Such a value under any name.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
+  letter, it counts from the death of its job.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
+$comment$;
 
 create or replace function get_job_options(job_id bigint)
 returns jsonb

@@ -25,6 +25,7 @@ declare
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
+    "needs_task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
@@ -48,7 +49,8 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'needs_task', 'state',
+        'task')
       and value in ('""', '[]', '{}')
     then
       raise exception 'filter key % must not be empty', key using errcode = '22023';

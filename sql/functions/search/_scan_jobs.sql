@@ -63,6 +63,7 @@ declare
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
+  needed_task constant jsonb := filter -> 'needs_task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
@@ -75,18 +76,20 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at, true as may_run
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null, d.dead_at
+      null, false, d.dedup_key, d.settings, null, d.dead_at, true
     from dead_job d
     union all
     select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null, d.done_at
+      null, false, d.dedup_key, d.settings, null, d.done_at,
+      -- A redrive restores the jobs that the death has cancelled.
+      d.restore_data ? 'cause' and d.keep_until >= _until_cause_ends()
     from done_job d
   ),
   selected as not materialized (
@@ -139,6 +142,14 @@ begin
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
+      and (needed_task is null or s.may_run and (needed_task = s.headers -> 'task'
+        or needed_task = (
+          select h.on_failure #> '{headers,task}' from failure_hook h where h.job_id = s.id)
+        -- A dead letter and a job in an outbox have the job that they stand for as their payload.
+        or (_is_dead_letter(s.payload)
+            or s.headers ? 'queue' and s.payload ?& '{id,payload,options}')
+          and needed_task in (
+            s.payload #> '{headers,task}', s.payload #> '{options,on_failure,headers,task}')))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
       and (only_reason is null or only_reason = case

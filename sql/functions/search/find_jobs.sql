@@ -30,6 +30,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
+- `needs_task`: The job runs this task or names it in `on_failure`, and is live, dead, or cancelled
+  until a redrive. Dead letters and the jobs of an outbox count as the jobs that they contain.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
 - `arguments`: An object of names and values that the payload, or a dead letter's original one, has
   at the top level or nested. Digits match a number or a string.

@@ -172,7 +172,14 @@ def test_hidden_payloads_do_not_leak(web, client, conn):
     for path in ("/jobs", "/jobs/1", "/schedules"):
         assert "secret" not in web.get(path).raise_for_status().text
     for path in ("/jobs", "/matching/cancel"):
-        for key in ("payload_has", "headers_has", "task", "arguments", "any_argument"):
+        for key in (
+            "payload_has",
+            "headers_has",
+            "task",
+            "needs_task",
+            "arguments",
+            "any_argument",
+        ):
             assert web.get(path, params={key: '{"key": "secret"}'}).status_code == 400
 
 

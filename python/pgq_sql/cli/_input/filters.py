@@ -61,6 +61,9 @@ FILTER_OPTIONS: dict[str, object] = {
     "external_id": Annotated[str | None, typer.Option(help="Select jobs by their external id.")],
     "dedup_key": Annotated[str | None, typer.Option(help="Select jobs by their dedup key.")],
     "task": Annotated[str | None, typer.Option(help="Select the jobs with this task name.")],
+    "needs_task": Annotated[
+        str | None, typer.Option(help="Select jobs that may still run this task, even on failure.")
+    ],
     "arguments": Annotated[
         list[str] | None,
         typer.Option(

@@ -48,6 +48,7 @@ KEYS = {
     "dedup_key": Key("dedup_key", "key of a unique job"),
     "ids": Key("ids", "job ids, such as 12,15"),
     "parent_id": Key("parent", "id of the parent job"),
+    "needs_task": Key("needs_task", "a task that the job may still run, even on failure"),
     "reason": Key("reason", "why the job died, such as expired"),
     "error_pattern": Key("error_pattern", "pattern of an error group"),
 }
@@ -55,7 +56,9 @@ KEYS = {
 
 def keys(request: Request) -> list[str]:
     """Return the keys that this dashboard accepts."""
-    hidden = ("task", "any_argument", *JSON_KEYS) if request.state.hide_payloads else ()
+    hidden = (
+        ("task", "needs_task", "any_argument", *JSON_KEYS) if request.state.hide_payloads else ()
+    )
     return [key for key in KEYS if key not in hidden]
 
 
