@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from .._text._flags import warn_of_non_booleans
-from .._text._warnings import warn
+from .._text._flags import require_booleans
+from ..errors import InvalidArgument
 from ._core._polling import MAX_CLAIM_SIZE
 from ._job._consumers import AnyConsumer
 from ._options import MAX_ABANDONED, Options, Schedule
 from ._runtime._log import log
 
 
-def warn_of_types(options: Options) -> None:
-    """Warn of values that the worker accepts although they have the wrong type."""
-    warn_of_non_booleans(
+def check_types(options: Options) -> None:
+    """Raise `TypeError` for a value that the worker would misread."""
+    require_booleans(
         listen=options.listen,
         find_shard=options.find_shard,
         create_queues=options.create_queues,
@@ -23,7 +23,18 @@ def warn_of_types(options: Options) -> None:
         announce_stop=options.announce_stop,
     )
     if options.processes is True:
-        warn(UserWarning("processes must be a number of processes; True is treated as 1"))
+        raise TypeError("processes must be a number of processes, not True")
+
+
+def check_schedule_names(options: Options) -> None:
+    """Raise `InvalidArgument` if one schedule would replace another, which would then never run."""
+    known: dict[str, Schedule] = {}
+    for one in options.schedules:
+        if known.setdefault(one.name, one) != one:
+            raise InvalidArgument(
+                f"the worker has several definitions of schedule {one.name}",
+                hint="Give each schedule its own name.",
+            )
 
 
 def log_unused(
@@ -36,7 +47,6 @@ def log_unused(
     for message in (
         *_overridden(options, default_concurrency),
         *_unreachable(options, consumers),
-        *_replaced_schedules(options),
     ):
         log.warning("%s", message)
 
@@ -67,10 +77,3 @@ def _unreachable(options: Options, consumers: Mapping[str, AnyConsumer]) -> Iter
                 f"queue {queue}: size={consumer.size} cannot be reached, because a batch has at"
                 f" most {MAX_CLAIM_SIZE} jobs"
             )
-
-
-def _replaced_schedules(options: Options) -> Iterator[str]:
-    known: dict[str, Schedule] = {}
-    for one in options.schedules:
-        if known.setdefault(one.name, one) != one:
-            yield f"schedule {one.name}: the worker has several definitions, and uses the last"

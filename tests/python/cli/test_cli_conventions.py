@@ -153,12 +153,12 @@ def test_completion_does_not_wait_for_a_server_that_does_not_answer(monkeypatch)
         assert complete(f"host=127.0.0.1 port={silent.getsockname()[1]}", "stats m") == []
 
 
-def test_an_export_given_to_many_causes_a_warning(database, client):
+def test_an_export_given_to_many_is_rejected(database, client):
     client.create_queue("mail")
     export = pgq(database, "export").out
-    result = pgq(database, "enqueue", "mail", "--many", "-", text=f"\n{export}")
+    result = pgq(database, "enqueue", "mail", "--many", "-", text=f"\n{export}", fails=True)
     assert "use: pgq import -" in result.err
-    assert len(client.claim("mail", "w", 100)) == len(export.splitlines())
+    assert client.claim("mail", "w", 100) == []
     other = pgq(database, "enqueue", "mail", "--many", "-", text='{"format": "pgq_sql.export"}')
     assert not other.err
 

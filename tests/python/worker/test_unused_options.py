@@ -1,11 +1,19 @@
-"""Warnings of a worker's options that have no effect."""
+"""A worker's options that have the wrong type or no effect."""
 
 import asyncio
 import logging
 
 import pytest
 
-from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
+from pgq_sql import (
+    AsyncClient,
+    AsyncWorker,
+    BatchConsumer,
+    Consumer,
+    InvalidArgument,
+    Schedule,
+    Worker,
+)
 from support.worker.workers import SECOND
 
 
@@ -24,35 +32,42 @@ def logged(caplog):
         "announce_stop",
     ],
 )
-def test_a_flag_of_another_type_warns_at_the_call(client, name):
-    with pytest.warns(UserWarning, match=f"{name} must be True or False, not str") as caught:
+def test_a_flag_of_another_type_is_rejected(client, name):
+    with pytest.raises(TypeError, match=f"{name} must be True or False, not str"):
         Worker(client, {"q": id}, **{name: "false"})
-    assert [one.filename for one in caught] == [__file__]
 
 
-def test_other_values_of_the_wrong_type_warn(client):
-    with pytest.warns(UserWarning, match="by_group must be True or False, not str"):
+def test_other_values_of_the_wrong_type_are_rejected(client):
+    with pytest.raises(TypeError, match="by_group must be True or False, not str"):
         BatchConsumer(id, by_group="tenant")
-    with pytest.warns(UserWarning, match="True is treated as 1"):
+    with pytest.raises(TypeError, match="processes must be a number of processes"):
         Worker(client, {"q": id}, processes=True)
 
 
-def test_a_duration_for_until_idle_warns_and_means_true(client):
+def test_a_duration_for_until_idle_is_rejected_before_a_job_runs(client):
     client.enqueue("q", 1)
-    with pytest.warns(UserWarning, match="until_idle .* not timedelta; .* treated as True"):
-        assert Worker(client, {"q": id}).run(until_idle=SECOND).acked == 1
+    worker = Worker(client, {"q": id})
+    with pytest.raises(TypeError, match="until_idle must be True or False, not timedelta"):
+        worker.run(until_idle=SECOND)
+    assert worker.run(until_idle=True).acked == 1
 
 
-def test_an_async_worker_warns_of_until_idle(database, client):
+def test_an_async_worker_rejects_a_duration_for_until_idle(database, client):
     async def run():
         async with AsyncClient(database) as async_client:
             await AsyncWorker(async_client, {"q": asyncio.sleep}).run(until_idle=SECOND)
 
-    with pytest.warns(UserWarning, match="until_idle must be True or False"):
+    with pytest.raises(TypeError, match="until_idle must be True or False"):
         asyncio.run(run())
 
 
-TWO_DEFINITIONS = [Schedule("s", "q", cron=cron) for cron in ("@yearly", "@monthly")]
+def test_two_definitions_of_a_schedule_are_rejected(client, conn):
+    yearly, monthly = (Schedule("s", "q", cron=cron) for cron in ("@yearly", "@monthly"))
+    with pytest.raises(InvalidArgument, match="several definitions of schedule s"):
+        Worker(client, {"q": id}, schedules=[yearly, monthly]).run(until_idle=True)
+    assert conn.execute("select from pgq_sql.schedules").fetchall() == []
+    Worker(client, {"q": id}, schedules=[yearly, yearly]).run(until_idle=True)
+    assert conn.execute("select cron from pgq_sql.schedules").fetchall() == [("@yearly",)]
 
 
 @pytest.mark.filterwarnings("error")
@@ -62,7 +77,6 @@ TWO_DEFINITIONS = [Schedule("s", "q", cron=cron) for cron in ("@yearly", "@month
         (id, {"processes": 1, "concurrency": 4}, "concurrency=4 has no effect"),
         (id, {"processes": 1, "max_abandoned": 0}, "max_abandoned has no effect"),
         (id, {"listen": False, "listener_dsn": "dbname=unused"}, "listener_dsn has no effect"),
-        (id, {"schedules": TWO_DEFINITIONS}, "schedule s: the worker has several definitions"),
         (Consumer(id, limit=9), {}, "limit=9 cannot be reached"),
         (BatchConsumer(id, size=1001), {}, "size=1001 cannot be reached"),
     ],

@@ -79,9 +79,8 @@ def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
     for number, line in numbered_lines(file, limit):
         location = f"line {number}"
         if not payloads and _is_export_header(line):
-            warn(
-                "the input is an export, and each of its lines becomes a payload. "
-                f"To restore its jobs instead, use: pgq import {shlex.quote(file)}"
+            raise typer.BadParameter(
+                f"the input is an export. To restore its jobs, use: pgq import {shlex.quote(file)}"
             )
         try:
             payloads[location] = _parse(line, location)

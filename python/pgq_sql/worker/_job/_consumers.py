@@ -11,7 +11,7 @@ from datetime import timedelta
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
-from ..._text._flags import warn_of_non_booleans
+from ..._text._flags import require_booleans
 from ..._text._numbers import require_at_least, require_number
 from ...errors import InvalidArgument
 from ...models import Job
@@ -111,7 +111,7 @@ class BatchConsumer(ConsumerOptions, Generic[H]):
     def __post_init__(self) -> None:
         ConsumerOptions.__post_init__(self)
         require_at_least("size", self.size, 1)
-        warn_of_non_booleans(by_group=self.by_group)
+        require_booleans(by_group=self.by_group)
 
 
 AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
