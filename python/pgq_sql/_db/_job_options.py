@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
+from uuid import UUID
 
 from .._sql_interface._catalog import FUNCTIONS, OPTIONS
 from .._sql_interface._options import JOB_OPTIONS
 from ..batches import BatchItem
 from ..errors import InvalidArgument
-from ._statements import ADAPTERS, LONGEST_MS, aware, sent_as_null
+from ._statements import ADAPTERS, KEYS, LONGEST_MS, aware, sent_as_null
 
 # Outboxes and batch items also put arguments of `enqueue` into JSON.
 _TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in OPTIONS.items()}
@@ -129,6 +130,8 @@ def plain_tree(tree: Mapping[str, object]) -> dict[str, object]:
 
 def _option_to_json(name: str, value: object) -> object:
     match value:
+        case int() | UUID() if name in KEYS:
+            return ADAPTERS["text"](name, value)
         case timedelta():
             return f"{value // timedelta(microseconds=1)} microseconds"
         case datetime():

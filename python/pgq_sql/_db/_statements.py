@@ -14,12 +14,16 @@ from psycopg import sql
 from .._sql_interface._catalog import FUNCTIONS
 from ..errors import InvalidArgument
 from ._json import dumps_each, each_within_limit, within_limit
+from ._time_zones import zone_name
 
 # For these arguments, None means JSON null.
 NULLABLE = frozenset({"payload", "payloads"})
 
 # For these arguments, timedelta.max means an infinite interval.
 FOREVER = frozenset({"keep_dead", "keep_done", "keep_dones"})
+
+# For these arguments, an integer or a UUID means its text.
+KEYS = frozenset({"group_key", "group_keys", "dedup_key", "dedup_keys", "external_id"})
 
 LONGEST_MS = 9_007_199_254_740
 """The longest duration. As keep_dead it means forever, also where intervals cannot be infinite."""
@@ -104,8 +108,8 @@ class Statements:
         members = []
         for key, value in conditions.items():
             plain = f"{value.total_seconds():f} s" if isinstance(value, timedelta) else value
-            if key == "external_id" and isinstance(value, UUID):
-                plain = str(value)
+            if key in KEYS and isinstance(value, int | UUID):
+                plain = _text(key, value)
             members.append(f"{self._dumps(_text('a filter key', key))}:{self._dumps(plain)}")
         return within_limit(name, "{" + ",".join(members) + "}")
 
@@ -152,11 +156,22 @@ def _placeholder(name: str, kind: str) -> str:
 
 def _text(name: str, value: object) -> str:
     if not isinstance(value, str):
-        if name == "external_id" and isinstance(value, UUID):
-            return str(value)
+        if name in KEYS:
+            return _key(name, value)
+        if name == "timezone":
+            return zone_name(value)
         raise _type_error(name, "str", value)
     # psycopg would send an enum member's name instead of its value.
     return str.__str__(value)
+
+
+def _key(name: str, value: object) -> str:
+    if isinstance(value, UUID):
+        return str(value)
+    # A bool is more likely meant to switch the feature on than to be the key of all jobs.
+    if isinstance(value, int) and not isinstance(value, bool):
+        return str(int(value))
+    raise _type_error(name, "str, int or UUID", value)
 
 
 def text_array(values: Iterable[str]) -> list[str]:

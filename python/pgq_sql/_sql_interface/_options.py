@@ -27,7 +27,7 @@ class ItemOptions(TypedDict, total=False):
     dedup_max_wait: timedelta | None
     dedup_aligned: bool | None
     dedup_offset: timedelta | None
-    external_id: str | UUID | None
+    external_id: str | int | UUID | None
     suspended: bool | None
     attempt: int | None
     last_error: str | None
@@ -47,8 +47,8 @@ class OutboxOptions(ItemOptions, total=False):
     retry_delay: timedelta | None
     retry_max_delay: timedelta | None
     retry_jitter: tuple[float, float] | None
-    group_key: str | None
-    dedup_key: str | None
+    group_key: str | int | UUID | None
+    dedup_key: str | int | UUID | None
 
 
 class EnqueueOptions(OutboxOptions, total=False):

@@ -97,7 +97,10 @@ def with_items(shared: Mapping[str, Any], jobs: Sequence[Mapping[str, Any]]) -> 
     result = {key: shared[key] for key in shared.keys() - varying - {"external_id"}}
     if varying:
         result["items"] = [
-            {key: job.get(key) for key in (varying if job.get("dedup_key") else varying - dedup)}
+            {
+                key: job.get(key)
+                for key in (varying - dedup if job.get("dedup_key") is None else varying)
+            }
             for job in jobs
         ]
     return result

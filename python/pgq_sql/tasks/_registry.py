@@ -12,6 +12,7 @@ from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, cast, overload
 from uuid import UUID
 from weakref import WeakKeyDictionary
+from zoneinfo import ZoneInfo
 
 import pgq_sql  # its attributes import the worker on first use
 
@@ -261,7 +262,7 @@ class Tasks(_Registry[S]):
         cron: str | None = None,
         every: timedelta | None = None,
         name: str | None = None,
-        timezone: str | None = None,
+        timezone: str | ZoneInfo | None = None,
         misfire: Misfire | None = None,
         misfire_window: timedelta | None = None,
         overlap: Overlap | None = None,
@@ -313,7 +314,7 @@ class Tasks(_Registry[S]):
     def signal_by_external_id(
         self,
         queue: str,
-        external_id: str | UUID,
+        external_id: str | int | UUID,
         name: str,
         value: object = None,
         *,
@@ -326,7 +327,7 @@ class Tasks(_Registry[S]):
     async def async_signal_by_external_id(
         self,
         queue: str,
-        external_id: str | UUID,
+        external_id: str | int | UUID,
         name: str,
         value: object = None,
         *,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._statements import ADAPTERS
@@ -21,7 +22,7 @@ class ControllingGroups(BaseClient):
     async def pause_group(
         self,
         queue: str,
-        group_key: str,
+        group_key: str | int | UUID,
         *,
         until: datetime | None = None,
         duration: timedelta | None = None,
@@ -38,7 +39,7 @@ class ControllingGroups(BaseClient):
         return changed
 
     async def resume_group(
-        self, queue: str, group_key: str, *, conn: AsyncJoinable | None = None
+        self, queue: str, group_key: str | int | UUID, *, conn: AsyncJoinable | None = None
     ) -> bool:
         """Resume a group. Return False if it was not paused."""
         changed: bool = await self._value(conn, "resume_group", queue=queue, group_key=group_key)
@@ -47,7 +48,7 @@ class ControllingGroups(BaseClient):
     async def set_group_limits(
         self,
         queue: str,
-        group_key: str,
+        group_key: str | int | UUID,
         *,
         group_limit: int | None = None,
         rate_limit: int | None = None,
@@ -99,7 +100,7 @@ class ControllingGroups(BaseClient):
         return [BlockedGroup(*row) for row in await self._rows(conn, "blocked_groups")]
 
     async def unblock_group(
-        self, queue: str, group_key: str, *, conn: AsyncJoinable | None = None
+        self, queue: str, group_key: str | int | UUID, *, conn: AsyncJoinable | None = None
     ) -> int:
         """Unblock a group and return the number of dead jobs that were blocking it."""
         count: int = await self._value(conn, "unblock_group", queue=queue, group_key=group_key)

@@ -196,7 +196,7 @@ class Stepping(BaseClient):
     async def signal_by_external_id(
         self,
         queue: str,
-        external_id: str | UUID,
+        external_id: str | int | UUID,
         name: str,
         value: object = None,
         *,

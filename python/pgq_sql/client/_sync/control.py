@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
+from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import sql_arguments
@@ -264,7 +265,7 @@ class Controlling(BaseClient):
         return outcome
 
     def release_dedup_key(
-        self, queue: str, dedup_key: str, *, conn: Joinable | None = None
+        self, queue: str, dedup_key: str | int | UUID, *, conn: Joinable | None = None
     ) -> bool:
         """Free a dedup key. Return False if it was not held."""
         held: bool = self._value(conn, "release_dedup_key", queue=queue, dedup_key=dedup_key)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
 from ..._db._statements import ADAPTERS
@@ -21,7 +22,7 @@ class ControllingGroups(BaseClient):
     def pause_group(
         self,
         queue: str,
-        group_key: str,
+        group_key: str | int | UUID,
         *,
         until: datetime | None = None,
         duration: timedelta | None = None,
@@ -37,7 +38,9 @@ class ControllingGroups(BaseClient):
         )
         return changed
 
-    def resume_group(self, queue: str, group_key: str, *, conn: Joinable | None = None) -> bool:
+    def resume_group(
+        self, queue: str, group_key: str | int | UUID, *, conn: Joinable | None = None
+    ) -> bool:
         """Resume a group. Return False if it was not paused."""
         changed: bool = self._value(conn, "resume_group", queue=queue, group_key=group_key)
         return changed
@@ -45,7 +48,7 @@ class ControllingGroups(BaseClient):
     def set_group_limits(
         self,
         queue: str,
-        group_key: str,
+        group_key: str | int | UUID,
         *,
         group_limit: int | None = None,
         rate_limit: int | None = None,
@@ -96,7 +99,9 @@ class ControllingGroups(BaseClient):
         """Return the dead jobs that block a group, in queues whose `dead_group` is 'block'."""
         return [BlockedGroup(*row) for row in self._rows(conn, "blocked_groups")]
 
-    def unblock_group(self, queue: str, group_key: str, *, conn: Joinable | None = None) -> int:
+    def unblock_group(
+        self, queue: str, group_key: str | int | UUID, *, conn: Joinable | None = None
+    ) -> int:
         """Unblock a group and return the number of dead jobs that were blocking it."""
         count: int = self._value(conn, "unblock_group", queue=queue, group_key=group_key)
         return count

@@ -37,8 +37,8 @@ class Producing(BaseClient):
         retry_delay: timedelta | None = None,
         retry_max_delay: timedelta | None = None,
         retry_jitter: tuple[float, float] | None = None,
-        group_key: str | None = None,
-        dedup_key: str | None = None,
+        group_key: str | int | UUID | None = None,
+        dedup_key: str | int | UUID | None = None,
         dedup_mode: DedupMode | None = None,
         dedup_for: timedelta | None = None,
         dedup_max_wait: timedelta | None = None,
@@ -49,7 +49,7 @@ class Producing(BaseClient):
         keep_done: timedelta | None = None,
         keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
-        external_id: str | UUID | None = None,
+        external_id: str | int | UUID | None = None,
         suspended: bool | None = None,
         attempt: int | None = None,
         last_error: str | None = None,
@@ -85,7 +85,8 @@ class Producing(BaseClient):
             group_key: 1 to 1000 bytes. The queue's jobs with the same key run `group_limit` at a
                 time, in the order of their run times, regardless of priority. A later job can
                 overtake a delayed one, but a job that is retrying keeps its place. A queue with a
-                policy rejects the key.
+                policy rejects the key. Here and in `dedup_key` and `external_id`, an integer or a
+                UUID is stored as its text.
             dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The other dedup
                 arguments require it.
             dedup_mode: What happens if an unfinished job holds the key. `ignore` (the default)
@@ -147,8 +148,8 @@ class Producing(BaseClient):
         retry_delay: timedelta | None = None,
         retry_max_delay: timedelta | None = None,
         retry_jitter: tuple[float, float] | None = None,
-        group_keys: Sequence[str | None] | None = None,
-        dedup_keys: Sequence[str | None] | None = None,
+        group_keys: Sequence[str | int | UUID | None] | None = None,
+        dedup_keys: Sequence[str | int | UUID | None] | None = None,
         dedup_mode: DedupMode | None = None,
         dedup_for: timedelta | None = None,
         dedup_max_wait: timedelta | None = None,
@@ -206,9 +207,9 @@ class Producing(BaseClient):
         priority: int | None = None,
         delay: timedelta | None = None,
         run_at: datetime | None = None,
-        group_key: str | None = None,
+        group_key: str | int | UUID | None = None,
         headers: Mapping[str, object] | None = None,
-        dedup_key: str | None = None,
+        dedup_key: str | int | UUID | None = None,
         dedup_mode: DedupMode | None = None,
         dedup_for: timedelta | None = None,
         dedup_max_wait: timedelta | None = None,
@@ -218,7 +219,7 @@ class Producing(BaseClient):
         keep_done: timedelta | None = None,
         keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
-        external_id: str | UUID | None = None,
+        external_id: str | int | UUID | None = None,
         suspended: bool | None = None,
         dedup_aligned: bool | None = None,
         dedup_offset: timedelta | None = None,
