@@ -6,6 +6,8 @@ from datetime import timedelta
 from typing import assert_type
 from uuid import UUID, uuid4
 
+from psycopg import AsyncConnection, Connection
+
 from pgq_sql import Client
 from pgq_sql.tasks import TaskJob, Tasks
 from pgq_sql.testing import assert_enqueued, drain
@@ -22,6 +24,42 @@ def send(order: UUID, *, copies: int = 1) -> str:
 @tasks.task()
 async def fetch(url: str) -> int:
     return len(url)
+
+
+@tasks.task
+def bare(n: int) -> str:
+    return str(n)
+
+
+@tasks.task
+async def async_bare(n: int) -> str:
+    return str(n)
+
+
+@tasks.task(transactional=True)
+def charge(conn: Connection, amount: int) -> int:
+    return conn.execute("select").rowcount + amount
+
+
+@tasks.task(transactional=True, queue="emails")
+async def async_charge(conn: AsyncConnection, amount: int) -> int:
+    return (await conn.execute("select")).rowcount + amount
+
+
+async def bare_and_transactional(conn: Connection, async_conn: AsyncConnection) -> None:
+    assert_type(bare(1), str)
+    assert_type(bare.enqueue(1).result(), str)
+    assert_type(await async_bare(1), str)
+    assert_type(async_bare.enqueue(1).result(), str)
+    assert_type(charge(conn, 1), int)
+    assert_type(charge.using(conn=conn).enqueue(amount=1).result(), int)
+    assert_type(await async_charge(async_conn, 1), int)
+    assert_type(async_charge.enqueue(1).result(), int)
+    assert_enqueued(client, task=charge)
+    bare.enqueue("a")  # type: ignore[arg-type]
+    charge(1, 1)  # type: ignore[arg-type]
+    charge.enqueue()  # type: ignore[call-arg]
+    async_charge.enqueue(conn)  # type: ignore[arg-type]
 
 
 @contextmanager
@@ -65,4 +103,4 @@ def rejected() -> None:
     send.using(priority=1).enqueue(uuid4(), copy=2)  # type: ignore[call-arg]
     send.using(delay=5)  # type: ignore[arg-type]
     fetch.prepare(1)  # type: ignore[arg-type]
-    tasks.task(retries=1)  # type: ignore[call-arg]
+    tasks.task(retries=1)  # type: ignore[call-overload]

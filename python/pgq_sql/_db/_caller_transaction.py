@@ -193,6 +193,15 @@ def sqlalchemy_object(conn: Any) -> Any:
     return conn.sync_connection if hasattr(conn, "sync_connection") else sync_session(conn)
 
 
+def transaction_owner(conn: Any) -> Any:
+    """Return the session or connection for which a cursor or a proxy stands in this context."""
+    if isinstance(conn, _Bridged):
+        conn = conn.conn
+    if isinstance(conn, psycopg.Cursor | psycopg.AsyncCursor):
+        return conn.connection
+    return conn() if hasattr(conn, "session_factory") else conn
+
+
 def _from_sqlalchemy(conn: object) -> Fetch | None:
     if "sqlalchemy" in sys.modules:
         from sqlalchemy import Connection as SAConnection

@@ -15,6 +15,7 @@ from weakref import WeakKeyDictionary, ref
 from psycopg.pq import TransactionStatus
 
 from .._db._server_warnings import log
+from ._default_writes import default_writes
 
 MAX_NAMED = 10
 _INFO_KEY = "pgq_sql.uncommitted"
@@ -134,6 +135,8 @@ class Uncommitted:
     def _report(self, descriptions: set[str], cause: str) -> None:
         # A forked child has only a copy of a transaction, which its parent may have committed.
         if descriptions and os.getpid() == self._pid:
+            if writes := default_writes.get():
+                writes.was_discarded = True
             lost = sorted(descriptions)
             log.warning(
                 "a SQLAlchemy %s without a commit, which discarded the jobs of %s."

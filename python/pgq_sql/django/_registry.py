@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from django.apps import apps
 from django.conf import settings
@@ -40,6 +40,7 @@ class DjangoTasks(Tasks):
         "write task.prepare(...), or pgq_sql.django.backend.prepare(task, ...) for a Django task"
     )
     _set_lifespan = 'Set PGQ["LIFESPAN"] to its dotted path.'
+    _commit_with_result = "the decorator pgq_sql.django.atomic_ack"
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")
@@ -90,6 +91,12 @@ class DjangoTasks(Tasks):
                 for name in registry.keys() - names:
                     del registry[name]
             raise
+
+    def _transactional_class(self) -> NoReturn:
+        raise TypeError(
+            "the transaction of transactional=True would not include the ORM's writes; use"
+            f" {self._commit_with_result} below the task's decorator"
+        )
 
     def _get_lifespan(self) -> Callable[..., object] | None:
         if (path := _settings.current().lifespan) is None:

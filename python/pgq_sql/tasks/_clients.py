@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from functools import cached_property, partial
 from typing import Any, TypeVar
 
@@ -15,6 +16,10 @@ from ..client._internal import database_of, for_handlers, joining, running_on, w
 from ..errors import InvalidState
 
 C = TypeVar("C", Client, AsyncClient)
+
+task_transaction: ContextVar[tuple[Clients, Current] | None]
+task_transaction = ContextVar("pgq_sql.task_transaction", default=None)
+"""In a transactional task, its clients and the connection that replaces their default one."""
 
 
 class Clients:
@@ -61,7 +66,9 @@ class Clients:
 
     def joined(self, client: C) -> C:
         """Return a client whose calls run on the registry's default connection, if it has one."""
-        return client if self.current is None else joining(client, self.current)
+        running = task_transaction.get()
+        current = running[1] if running and running[0] is self else self.current
+        return client if current is None else joining(client, current)
 
     def at_server_of(self, worker: Client | AsyncClient) -> Clients:
         """Return clients for the server of a worker, which differs if the tasks use a router."""

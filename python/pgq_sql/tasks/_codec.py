@@ -12,7 +12,7 @@ from functools import lru_cache
 from inspect import Parameter
 from threading import Lock
 from types import NoneType
-from typing import Any
+from typing import Any, NoReturn
 
 from .._db._json import Unstorable
 from .._text._warnings import Location, warn
@@ -64,6 +64,7 @@ class Codec:
             # Rejecting a result loses it, whereas a list loses none of a tuple's items.
             self.result = TaskField(f"{label}: result", returned, tuples_as_lists=True)
         self.returns_value = returned is not NoneType
+        self.promises_result = returned not in (_EMPTY, Any, NoneType, NoReturn)
 
     def encode(
         self, args: Sequence[object], kwargs: Mapping[str, object], clients: Clients

@@ -7,8 +7,10 @@ import sys
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
 from functools import partial
-from types import SimpleNamespace
-from typing import Any, get_type_hints
+from types import SimpleNamespace, UnionType
+from typing import Annotated, Any, Protocol, get_origin, get_type_hints
+
+import psycopg
 
 from .._text._warnings import Location, warn
 from ..errors import MethodTaskWarning
@@ -95,6 +97,39 @@ def check(name: str, function: Callable[..., object]) -> None:
         warn_of_method(name)
 
 
+def is_async_task(function: Callable[..., object]) -> bool:
+    """Return whether the function is a coroutine function, perhaps below a decorator."""
+    code = _underlying(function)
+    return inspect.iscoroutinefunction(code) or inspect.iscoroutinefunction(inspect.unwrap(code))
+
+
+def without_connection(name: str, function: Callable[..., object]) -> Callable[..., object]:
+    """Return a function with the parameters that a job of a transactional task stores.
+
+    Raises TypeError unless the first parameter can receive the connection.
+    """
+    kind = psycopg.AsyncConnection if is_async_task(function) else psycopg.Connection
+    first = next(iter(signature(function).parameters.values()), None)
+    if first is not None and first.kind in (first.POSITIONAL_ONLY, first.POSITIONAL_OR_KEYWORD):
+        annotation: Any = Any
+        with suppress(TypeError):  # it may be imported under TYPE_CHECKING
+            annotation = annotation_of(name, function, first.name, Any)
+        if _may_be(kind, annotation):
+            return partial(function, None)
+    raise TypeError(
+        f"task {name} has transactional=True, so its first parameter must receive the connection,"
+        f" as in conn: psycopg.{kind.__name__}"
+    )
+
+
+def _may_be(kind: type, annotation: Any) -> bool:
+    """Return False if the annotation is a class of which `kind` is no subclass."""
+    origin = get_origin(annotation) or annotation
+    if origin in (Any, Annotated, UnionType) or not isinstance(origin, type):
+        return True
+    return Protocol in origin.__bases__ or issubclass(kind, origin)
+
+
 def may_expect(function: Callable[..., object], instance: object) -> bool:
     """Return whether the instance's class defines the function, perhaps as a method."""
     if all(one.__qualname__ != _scope(function) for one in type(instance).__mro__):
@@ -120,7 +155,7 @@ def _is_method(name: str) -> str:
     return (
         f"task {name} is a method, but a job cannot store its instance or class."
         " Use a function or a static method, or register a bound method:"
-        " tasks.task()(instance.method)"
+        " tasks.task(instance.method)"
     )
 
 

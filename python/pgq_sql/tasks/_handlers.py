@@ -21,14 +21,14 @@ from ..worker._internal import Rebuildable, decoded, log_job
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
-from . import _lifespan
+from . import _commit_check, _lifespan, _transactional
 from ._bridge import run_in_loop, run_in_thread
 from ._codec import ARGS, Codec
 from ._current import running_job
 from ._failure import with_defaults
 from ._options import HEADER
 from ._rebuild import recipe
-from ._task import AnyTask
+from ._task import AnyTask, TransactionalTask
 
 UNKNOWN_GRACE = timedelta(days=1)
 """The time after the enqueue during which a job with an unknown task uses no attempts."""
@@ -62,7 +62,9 @@ def task_consumer(
     tasks: Mapping[str, AnyTask], middleware: Sequence[Callable[[Any], Any]], is_async: bool
 ) -> TaskConsumer:
     """Return the consumer that runs these tasks. The first middleware is the outermost."""
-    handler = partial(async_handle if is_async else handle, tasks)
+    registry = next(iter(tasks.values()))._registry
+    run = partial(async_handle if is_async else handle, tasks)
+    handler = _commit_check.around_task(registry, run, is_async)
     for decorate in reversed(middleware):
         handler = decorate(handler)
         if is_async and not is_coroutine_function(handler):
@@ -72,7 +74,7 @@ def task_consumer(
                 " task starts",
                 hint="For an AsyncWorker, return an `async def` wrapper that awaits the handler.",
             )
-    return TaskConsumer(handler, tasks)
+    return TaskConsumer(_commit_check.around_middleware(registry, handler, is_async), tasks)
 
 
 def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
@@ -82,7 +84,7 @@ def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
         result = call()
         if result is not None and inspect.isawaitable(result):
             result = run_in_loop(result, job.lost, partial(_lifespan.is_async, task._registry))
-        return _encode(task, result)
+        return _returned(task, result)
 
 
 async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> object:
@@ -90,7 +92,7 @@ async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> ob
     _lifespan.worker_loop.set(asyncio.get_running_loop())
     with _calling(tasks, job) as (task, call):
         result = call() if is_coroutine_function(call) else await run_in_thread(call)
-        return _encode(task, await result if inspect.isawaitable(result) else result)
+        return _returned(task, await result if inspect.isawaitable(result) else result)
 
 
 def _postpone_unknown(job: HeldJob, name: str) -> Snooze | Retry:
@@ -122,10 +124,18 @@ def _calling(
     if "failure" in arguments:
         arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
     job._state.convert_result = partial(_result_of, task)
+    args = arguments.pop(ARGS, ())
+    call: Callable[[], object]
+    if isinstance(task, TransactionalTask):
+        call = _transactional.call_of(task, args, arguments, partial(_encode, task))
+    else:
+        call = partial(task._consumer.handler, *args, **arguments)
+        job._state.transaction_error = _transactional.transaction_error(task)
     token = running_job.set((job, task._registry._clients))
     try:
-        yield task, partial(task._consumer.handler, *arguments.pop(ARGS, ()), **arguments)
+        yield task, call
     finally:
+        job._state.transaction_error = None
         running_job.reset(token)
 
 
@@ -147,6 +157,11 @@ def _omitted(
     """Return the defaults that a payload omits, if it belongs to one of these typed tasks."""
     codec = tasks[name]._codec() if name in tasks else None
     return codec.omitted_defaults(payload) if isinstance(codec, Codec) else {}
+
+
+def _returned(task: AnyTask, value: object) -> object:
+    # A transactional call has encoded its result before the commit.
+    return value if isinstance(task, TransactionalTask) else _encode(task, value)
 
 
 def _result_of(task: AnyTask, value: object) -> object:

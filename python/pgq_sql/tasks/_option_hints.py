@@ -41,7 +41,7 @@ _ADVICE = {
     ("conn", "autocommit", "children"): "pass it to using()",
     # @tasks.task() accepts the following options, but using() does not.
     ("timeout",): "limit one call with max_run_time, which cannot lengthen the task's timeout",
-    ("name", "dead_letter_on"): "pass it to @tasks.task()",
+    ("name", "dead_letter_on", "transactional"): "pass it to @tasks.task()",
 }
 
 

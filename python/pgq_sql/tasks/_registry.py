@@ -9,10 +9,24 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, cont
 from dataclasses import replace
 from datetime import timedelta
 from types import GenericAlias
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, cast, overload
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Concatenate,
+    Generic,
+    Literal,
+    Protocol,
+    TypeAlias,
+    TypeVar,
+    Unpack,
+    cast,
+    overload,
+)
 from uuid import UUID
 from weakref import WeakKeyDictionary
 from zoneinfo import ZoneInfo
+
+from psycopg import AsyncConnection, Connection
 
 import pgq_sql  # its attributes import the worker on first use
 
@@ -32,7 +46,7 @@ from ._definition import check_lifespan, qualified_name
 from ._option_faults import option_faults
 from ._options import JobOptions, WorkerOptions
 from ._origins import Origin
-from ._task import AnyTask, Call, P, T, Task
+from ._task import AnyTask, Call, P, T, Task, TransactionalTask
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -60,6 +74,19 @@ class Decorator(Protocol):
     def __call__(self, function: Callable[P, T], /) -> Task[P, T, T]: ...
 
 
+class TransactionalDecorator(Protocol):
+    """Turns a function whose first parameter is a connection into a task."""
+
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[AsyncConnection[Any], P], Coroutine[Any, Any, T]], /
+    ) -> TransactionalTask[AsyncConnection[Any], P, Coroutine[Any, Any, T], T]: ...
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[Connection[Any], P], T], /
+    ) -> TransactionalTask[Connection[Any], P, T, T]: ...
+
+
 if TYPE_CHECKING:
 
     class _Registry(TaskRegistry, Generic[S]): ...
@@ -78,7 +105,11 @@ class Tasks(_Registry[S]):
     case, pass both a `Client` and an `AsyncClient` if you make both kinds of call.
 
     `conn` is a function that returns the application's current session or connection. An enqueue
-    runs in its transaction, or in a transaction of its own if the function returns None.
+    runs in its transaction, or in a transaction of its own if the function returns None. If a task
+    enqueues there and returns, and neither it nor the middleware commits, the worker rolls back
+    and the job is dead. A step without `conn` must commit before it returns. A task may call
+    `rollback()` itself. A job that has acked itself stays done, and the error is logged. A drain in
+    a test's transaction omits this check.
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 
@@ -105,6 +136,7 @@ class Tasks(_Registry[S]):
     _prepare = "write task.prepare(...)"
     """Says how to make the call that `schedule` requires."""
     _set_lifespan = "Pass lifespan= to Tasks."
+    _commit_with_result = "@tasks.task(transactional=True)"
 
     def __init__(
         self,
@@ -200,20 +232,56 @@ class Tasks(_Registry[S]):
                 raise may_not_create(name) from error
         return created
 
+    @overload
+    def task(
+        self, function: Callable[P, Coroutine[Any, Any, T]], /
+    ) -> Task[P, Coroutine[Any, Any, T], T]: ...
+    @overload
+    def task(self, function: Callable[P, T], /) -> Task[P, T, T]: ...
+    @overload
     def task(
         self,
         name: str | None = None,
         *,
+        transactional: Literal[False] = False,
         timeout: timedelta | None = None,
         dead_letter_on: tuple[type[BaseException], ...] = (),
         on_failure: Task[..., Any, Any] | None = None,
         **defaults: Unpack[JobOptions],
-    ) -> Decorator:
-        """Return a decorator that registers a function or a coroutine function.
+    ) -> Decorator: ...
+    @overload
+    def task(
+        self,
+        name: str | None = None,
+        *,
+        transactional: Literal[True],
+        timeout: timedelta | None = None,
+        dead_letter_on: tuple[type[BaseException], ...] = (),
+        on_failure: Task[..., Any, Any] | None = None,
+        **defaults: Unpack[JobOptions],
+    ) -> TransactionalDecorator: ...
+    def task(
+        self,
+        name: str | Callable[..., Any] | None = None,
+        *,
+        transactional: bool = False,
+        timeout: timedelta | None = None,
+        dead_letter_on: tuple[type[BaseException], ...] = (),
+        on_failure: Task[..., Any, Any] | None = None,
+        **defaults: Unpack[JobOptions],
+    ) -> Any:
+        """Register a function or a coroutine function, as `@tasks.task` or `@tasks.task(...)`.
 
         `name` defaults to the function's name, and `queue` to 'default'. The worker applies
         `timeout` and `dead_letter_on`; see `Consumer`. The other options apply at enqueue.
         `on_failure` is a task that is enqueued when a job dies, with a `Failure` as `failure`.
+
+        With `transactional=True`, the worker runs the task in `job.transaction()`, and passes the
+        connection as the first argument, which an enqueue omits. A coroutine gets an
+        `AsyncConnection`. The writes on it, the result and the ack commit together, and any
+        exception rolls them back. It is also the default connection of these tasks during the call,
+        unless the worker connects elsewhere, as behind a router. The task cannot have steps or
+        waits. A direct call passes its own connection. Django has `atomic_ack` instead.
 
         A name must be unique. Reloading a module or running a notebook's cell again replaces the
         task of the same function, and the schedules that the module or cell declared for it.
@@ -225,13 +293,17 @@ class Tasks(_Registry[S]):
 
         An option of the wrong type causes a UserWarning. The server checks limits at enqueue.
         """
-        if not isinstance(name, str | None):
-            raise TypeError(f"name must be str, not {type(name).__name__}; write @tasks.task()")
+        bare, chosen = (name, None) if callable(name) else (None, name)
+        if not isinstance(chosen, str | None):
+            raise TypeError(f"name must be str or a function, not {type(name).__name__}")
+        if not isinstance(transactional, bool):
+            raise TypeError(f"transactional must be bool, not {type(transactional).__name__}")
+        task_class = self._transactional_class() if transactional else Task
         if defaults.get("queue") is None:
             defaults["queue"] = "default"
 
         def register(function: Callable[..., Any]) -> Any:
-            if not (key := name or getattr(function, "__name__", "")):
+            if not (key := chosen or getattr(function, "__name__", "")):
                 raise TypeError(f"a {type(function).__name__} has no name; pass name=")
             origin, earlier = (
                 Origin.of_caller(qualified_name(function)),
@@ -247,13 +319,13 @@ class Tasks(_Registry[S]):
             for fault in option_faults(key, defaults):
                 warn(UserWarning(fault))
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
-            self._tasks[key] = Task(self, key, consumer, defaults, on_failure)
+            self._tasks[key] = task_class(self, key, consumer, defaults, on_failure)
             self._origins["task", key] = origin
             if known and earlier:
                 self._forget_schedules(key, earlier)
             return self._tasks[key]
 
-        return register
+        return register if bare is None else register(bare)
 
     def schedule(
         self,
@@ -391,6 +463,9 @@ class Tasks(_Registry[S]):
             origin = self._origins["schedule", name]
             if origin.subject == task and origin.ran_with(defined):
                 del self._schedules[name]
+
+    def _transactional_class(self) -> type[AnyTask]:
+        return TransactionalTask
 
     def _get_lifespan(self) -> Callable[..., object] | None:
         return self._lifespan_function

@@ -43,6 +43,7 @@ from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, wi
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+Conn = TypeVar("Conn")
 
 MAX_DEPTH = 50
 """The levels below the root that `enqueue_tree` accepts by default."""
@@ -80,6 +81,7 @@ class Registry(Protocol):
     """What a task needs of `Tasks`. `Tasks.bind` replaces the clients."""
 
     _clients: Clients
+    _commit_with_result: str
 
     def _get_lifespan(self) -> Callable[..., object] | None: ...
     def _get_headers_function(self) -> HeadersFunction | None: ...
@@ -229,13 +231,15 @@ class TaskJob(Generic[T]):
         A query would otherwise begin a transaction in the application's session, and leave it open.
         """
         client = self._clients.sync
-        hidden = self._clients.current and client.get_result(self.job_id) is None
-        return self._clients.joined(client) if hidden else client
+        joined = self._clients.joined(client)
+        hidden = joined is not client and client.get_result(self.job_id) is None
+        return joined if hidden else client
 
     async def _async_reader(self) -> AsyncClient:
         client = self._clients.async_
-        hidden = self._clients.current and await client.get_result(self.job_id) is None
-        return self._clients.joined(client) if hidden else client
+        joined = self._clients.joined(client)
+        hidden = joined is not client and await client.get_result(self.job_id) is None
+        return joined if hidden else client
 
     def _require_kept(self, found: JobResult | None) -> None:
         if not (found and found.kept):
@@ -261,7 +265,8 @@ class Task(Generic[P, R, T]):
         on_failure: AnyTask | None = None,
     ) -> None:
         function = consumer.handler
-        _definition.check(name, function)
+        with_arguments = self._with_job_arguments(name, function)
+        _definition.check(name, with_arguments)
         update_wrapper(self, function, updated=())
         self.name = name
         self._registry = registry
@@ -275,7 +280,7 @@ class Task(Generic[P, R, T]):
         self._commits_alone = False
         self._children: tuple[Call, ...] = ()
         # Annotations may refer to classes that are defined after the function.
-        self._codec = cache(partial(Codec, name, function, registry._argument_hint))
+        self._codec = cache(partial(Codec, name, with_arguments, registry._argument_hint))
         _defined[self] = None
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
@@ -455,6 +460,13 @@ class Task(Generic[P, R, T]):
                 hint="Check that the child ran this task. Children are listed in enqueue order.",
             ) from None
 
+    @staticmethod
+    def _with_job_arguments(
+        _name: str, function: Callable[..., object], /
+    ) -> Callable[..., object]:
+        """Return a function with the parameters that a job stores."""
+        return function
+
     def _decode_result(self, value: object) -> T:
         result = self._codec().result
         return cast("T", value if result is None else result.decode(value))
@@ -538,6 +550,16 @@ class Task(Generic[P, R, T]):
         return with_follow_up({**with_items(shared, jobs), "payloads": payloads}, context)
 
 
+class TransactionalTask(Task[P, R, T], Generic[Conn, P, R, T]):
+    """A task with `transactional=True`. Only a direct call passes the connection."""
+
+    _with_job_arguments = staticmethod(_definition.without_connection)
+
+    if TYPE_CHECKING:
+
+        def __call__(self, conn: Conn, /, *args: P.args, **kwargs: P.kwargs) -> R: ...  # type: ignore[override]
+
+
 AnyTask: TypeAlias = Task[..., Any, Any]
 
 
@@ -600,7 +622,8 @@ def _checked_hook(hook: object) -> AnyTask | None:
         kind = f"{type(hook).__module__}.{type(hook).__name__}"
         raise TypeError(f"on_failure must be a function decorated with @tasks.task(), not {kind}")
     try:
-        _definition.signature(hook._consumer.handler).bind(failure=None)
+        function = hook._with_job_arguments(hook.name, hook._consumer.handler)
+        _definition.signature(function).bind(failure=None)
     except TypeError:
         raise TypeError(
             f"task {hook.name} cannot run on failure: it must have a parameter named failure,"

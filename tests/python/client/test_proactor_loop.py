@@ -10,7 +10,7 @@ from psycopg_pool import AsyncConnectionPool
 
 from pgq_sql import AsyncClient, InvalidState, QueueNotFound
 from pgq_sql._db import _proactor
-from pgq_sql.tasks import Tasks, async_current_job
+from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_drain
 from support.postgres.servers import wait_until
 
@@ -71,10 +71,9 @@ def test_an_unreachable_server():
 def test_a_task_with_a_transaction(shared):
     tasks = Tasks(shared)
 
-    @tasks.task(queue="q", keep_done=timedelta(hours=1))
-    async def double(number: int) -> int:
-        async with async_current_job().transaction() as conn:
-            (doubled,) = await (await conn.execute("select 2 * %s", [number])).fetchone()
+    @tasks.task(queue="q", keep_done=timedelta(hours=1), transactional=True)
+    async def double(conn, number: int) -> int:
+        (doubled,) = await (await conn.execute("select 2 * %s", [number])).fetchone()
         return doubled
 
     async def scenario():

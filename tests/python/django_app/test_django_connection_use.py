@@ -87,6 +87,21 @@ def test_sqlite_gets_no_statement_and_stays_open(project, layout):
     """)
 
 
+def test_the_bare_decorator_works_and_transactional_names_atomic_ack(project):
+    project.script("""
+        import pytest
+        from pgq_sql.django import tasks
+
+        @tasks.task
+        def double(n: int) -> int:
+            return 2 * n
+
+        assert double.prepare(1).payload == {"n": 1}
+        with pytest.raises(TypeError, match="ORM's writes; use .*atomic_ack"):
+            tasks.task(transactional=True)
+    """)
+
+
 def test_atomic_ack_rejects_sqlite_in_a_job(project):
     project.write("settings.py", SQLITE + ONLY_SQLITE)
     done = project.script(f"""

@@ -97,6 +97,24 @@ def test_transactions(conn, database, app):
     assert payloads == [{"order_id": 7}, {"order": 7}, {"order_id": 8}, {"order": 9}]
 
 
+def test_a_transactional_task(conn, app):
+    conn.execute("create table accounts as select 1 id, 100 balance")
+    names = app | {"psycopg": psycopg}
+    exec(
+        code("docs/howto/transactions.md#Commit a job's changes with its ack", "python").split(
+            "def pay"
+        )[0],
+        names,
+    )
+    names["tasks"].create_queues()
+
+    job = names["withdraw"].enqueue(10)
+    names["tasks"].worker(["default"]).run(until_idle=True)
+
+    assert job.result(0) == 10
+    assert conn.execute("select balance from accounts").fetchone() == (90,)
+
+
 def test_a_trigger_must_cast_json(conn):
     trigger = code("docs/howto/transactions.md#Triggers", "sql").replace(
         "create ", "create or replace "

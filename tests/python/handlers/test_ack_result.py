@@ -124,7 +124,7 @@ def test_only_a_value_that_may_have_been_kept_is_reported(
         conn.execute("select pgq_sql.grant_access(%s, %s)", [conninfo_to_dict(dsn)["user"], one])
 
     @tasks.task(queue="q", keep_done=timedelta(keep_done))
-    def count() -> int | None:
+    def count():
         with current_job().transaction():
             return value
 

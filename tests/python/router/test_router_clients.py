@@ -205,6 +205,20 @@ def test_tasks_enqueue_on_the_router_and_run_on_the_shard(client, is_async):
     assert (client.unschedule("q1"), client.unschedule("q2")) == (True, False)
 
 
+def test_a_transactional_task_runs_on_the_shard_and_enqueues_on_the_router(client):
+    tasks = Tasks(client)
+    other = tasks.task("other", queue="q2")(lambda: None)
+
+    @tasks.task(queue="q1", transactional=True)
+    def first(conn) -> list[int]:
+        return [client.shard_number(conn=conn), other.enqueue().job_id]
+
+    job = first.enqueue()
+    tasks.worker(["q1"], find_shard=True).run(until_idle=True)
+    shard, job_id = job.result(0)
+    assert (shard, client.get_job(job_id).queue) == (1, "q2")
+
+
 def test_worker_sweeps_its_shard(client, sweeps):
     Worker(client, {"q1": print}, find_shard=True, sweep_interval=HOUR).run(until_idle=True)
     for queue, swept in (("q1", True), ("q2", False)):

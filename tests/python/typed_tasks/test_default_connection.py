@@ -116,6 +116,7 @@ def test_a_wait_in_a_handler_rejects_an_uncommitted_job(client, engine):
         def waits() -> None:
             with pytest.raises(InvalidState, match="not committed"):
                 double.enqueue(1).result(0)
+            session.rollback()
 
         waits.using(autocommit=True, max_attempts=1).enqueue()
         assert tasks.worker().run(until_idle=True).acked == 1

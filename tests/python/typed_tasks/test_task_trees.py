@@ -47,7 +47,7 @@ async def delivery(day: int) -> date | None:
 
 
 @tasks.task(queue=QUEUE)
-def unstored() -> int | None:
+def unstored():
     with current_job().transaction():
         return 1
 

@@ -123,7 +123,7 @@ def test_wrong_definitions_are_rejected():
     echo(tasks, Client, "opaque")
     for message, mistake in {
         "already registered": lambda: echo(tasks),
-        "write @tasks.task": lambda: tasks.task(print),
+        "must be str or a function": lambda: tasks.task(7),
         "positional-only": lambda: tasks.task()(lambda value, /: value),
         "unknown task option": lambda: task.using(retries=1),
         "reserved": lambda: task.using(headers={"task": "other"}),
@@ -175,7 +175,7 @@ def test_a_missing_result_differs_from_none(client, database, tasks, work, dumps
     client.alter_queue("q", max_payload=1024, keep_done=MINUTE)
 
     @tasks.task(queue="q")
-    def optional(case: str) -> str | None:
+    def optional(case: str) -> Any:
         if case == "acked":
             with current_job().transaction():
                 return "x"
@@ -387,3 +387,18 @@ def test_a_job_keeps_the_client_that_enqueued_it(client, database):
             job = echo(tasks, keep_done=MINUTE).enqueue(5)
         drain(client, tasks)
         assert job.result(MINUTE) == 5
+
+
+def test_the_decorator_needs_no_parentheses(tasks, work):
+    @tasks.task
+    def double(n: int) -> int:
+        return 2 * n
+
+    @tasks.task
+    async def triple(n: int) -> int:
+        return 3 * n
+
+    assert tasks.create_queues() == ["default"]
+    jobs = double.enqueue(1), triple.enqueue(1)
+    work()
+    assert [(job.task.name, job.result(0)) for job in jobs] == [("double", 2), ("triple", 3)]

@@ -36,6 +36,7 @@ from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ..._db._waiting_borrowers import BRIEF_CALL, Borrower
 from ..._sql_interface import _capabilities
+from ..._watched_transactions._default_writes import TRANSACTION_ID, default_writes
 from ..._watched_transactions._session_owners import observe_sessions
 from ..._watched_transactions._uncommitted import note_jobs
 from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
@@ -342,6 +343,7 @@ class Database:
         """Call a function in the transaction of `conn`, of the default connection, or its own."""
         # Validate the arguments before acquiring a connection.
         text, values = self.statements.call(function, arguments)
+        writes = default_writes.get() if conn is None else None
         conn = self._given_or_default(conn)
         try:
             rows = await self._rows(conn, text, values)
@@ -350,6 +352,9 @@ class Database:
             raise
         if conn is not None:
             note_jobs(conn, function, arguments, rows)
+            if writes is not None and writes.current is self.current:
+                ((transaction_id,),) = await self._rows(conn, TRANSACTION_ID, {})
+                writes.add(transaction_id, conn)
         return rows
 
     async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:

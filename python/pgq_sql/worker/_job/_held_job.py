@@ -7,6 +7,7 @@ import math
 import threading
 import time
 from collections.abc import Callable, Sequence
+from contextlib import AbstractAsyncContextManager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
@@ -133,6 +134,10 @@ class HandlerState:
     """Replaces `convert_result` for Django's `atomic_ack` in a Celery task."""
     transaction_result: JsonText | None = None
     """The result with which the open `job.transaction()` will ack the job."""
+    transaction_error: Callable[[], Exception] | None = None
+    """Creates the error that rejects `job.transaction()` in the running task."""
+    around_step: Callable[[HeldJob, str], AbstractAsyncContextManager[None]] | None = None
+    """Returns the context of a step's function. An exception from it keeps the step unsaved."""
     gave_result: bool = False
     """Whether the handler has passed its result to its own ack, or has none to pass."""
     progress: JsonText | None = None

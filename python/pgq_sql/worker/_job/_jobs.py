@@ -44,6 +44,10 @@ class RunningJob(HeldJob):
         job is retried unless the handler catches the exception. Once the block has committed,
         nothing that the handler does or raises undoes the ack.
 
+        A value that the handler returns afterwards is not stored. If a task's return annotation is
+        neither None nor Any, this raises InvalidState and the job is dead. Such a task uses
+        `transactional=True` of `Tasks.task`.
+
         Unless the client has a pool, it first waits while the worker has 20 open transactions,
         including those of batches and steps. That wait does not count towards the task's timeout.
 

@@ -33,6 +33,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 
     Without `checks_lease`, only the row locks of the ack exclude other attempts.
     """
+    _require_allowed(jobs[0])
     require_may_ack(jobs)  # before borrowing, because a step may have the last connection
     with TransactionSlot(jobs) as slot:
         run_blocking(slot.acquire())
@@ -53,6 +54,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 @asynccontextmanager
 async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
     """Like `transaction`, for a coroutine."""
+    _require_allowed(jobs[0])
     require_may_ack(jobs)
     with TransactionSlot(jobs) as slot:
         await slot.acquire()
@@ -66,6 +68,12 @@ async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> A
                         with application_code:
                             yield conn
                         await ack_in(jobs, database, conn, is_borrowed=True)
+
+
+def _require_allowed(job: HeldJob) -> None:
+    if job._state.transaction_error is not None:
+        job._state.retries = False  # only a change of the code helps
+        raise job._state.transaction_error()
 
 
 async def _first_statements(job: HeldJob, conn: AnyConnection, checks_lease: bool) -> str:

@@ -37,8 +37,8 @@ class DroppedResults:
         log_job(
             logging.WARNING,
             job,
-            "result dropped: the handler returned it after its own ack. To store it, use Django's"
-            " atomic_ack as a decorator, or also pass it to"
+            "result dropped: the handler returned it after its own ack. To store it, use"
+            " transactional=True or Django's decorator atomic_ack, or also pass it to"
             " job.ack(conn=..., result=...)%s",
             "" if is_kept else ". Ignore this if the job's keep_done is 0",
             logger=self._access.log,
