@@ -182,15 +182,12 @@ class TestFastApi:
             liveness = browser.get("/livez")
         assert liveness.status_code == 503
 
-    def test_queue_created_after_startup(self, app, conn):
+    def test_the_worker_creates_the_queues(self, app, conn):
         conn.execute(TABLE)
-        app.tasks._schedules.clear()  # a schedule's queue must exist
         with TestClient(app.app, raise_server_exceptions=False) as browser:
-            assert browser.post(ORDER).status_code == 500
-            assert count(conn, "orders") == 0
-            conn.execute(QUEUES)
-            assert browser.post(ORDER).status_code == 201
-            wait_until(lambda: sent(conn) == [2], WAIT_TIMEOUT)
+            wait_until(lambda: browser.post(ORDER).status_code == 201, WAIT_TIMEOUT)
+            assert count(conn, "orders") == 1
+            wait_until(lambda: len(sent(conn)) == 1, WAIT_TIMEOUT)
 
 
 class TestFlask:
