@@ -523,10 +523,11 @@ set local pgq_install.added_functions = '{
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
-"_postpone_suspects(bigint,integer,integer)", "_predecessor_mark()",
-"_predecessor_of(bigint,bigint,text)", "_prepare_claim(text,text,integer,interval,bigint)",
-"_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
-"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
+"_postpone(bigint[],bigint[],text[],interval[])", "_postpone_suspects(bigint,integer,integer)",
+"_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
+"_prepare_claim(text,text,integer,interval,bigint)", "_prepare_first_registration()",
+"_priority_of(bigint)", "_privilege_findings()", "_producer_clock(bigint)",
+"_producer_horizon(bigint,timestamp with time zone)",
 "_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
 "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
@@ -5565,6 +5566,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_postpone(bigint[],bigint[],text[],interval[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
@@ -22546,6 +22548,48 @@ $$;
 
 comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
 
+-- _postpone: records an error for each job, releases it, and returns the outcomes in input order.
+--
+-- Locks:  the job rows, in id order; as _record_errors and release_many.
+-- Raises: as release_many.
+create or replace function _postpone(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  item record;
+begin
+  for item in
+    select distinct on (u.id, u.token) u.id, u.token, u.error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    order by u.id, u.token, u.ordinal
+  loop
+    -- A job without an error is locked too, so that release_many takes no lock out of order.
+    perform from job j
+    where j.id = item.id and j.token = item.token and j.lease_until > _now()
+    for no key update;
+    if found and item.error is not null then
+      perform _record_errors(array[item.id], array[item.error]);
+      update job j set last_error = left(item.error, 8192) where j.id = item.id;
+    end if;
+  end loop;
+  return array(select outcome from release_many(job_ids, tokens, delays));
+end
+$$;
+
+comment on function _postpone is 'Private: records an error for each job, releases it, and returns the outcomes in input order.';
+
 -- _record_reported_failures: records that the current attempt of each job ended without a crash,
 -- although its last_error is that of an expired lease.
 --
@@ -22851,7 +22895,8 @@ begin
     -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
-    perform _check_choice('action', batch.action, '{ack,retry,crash,release,dead_letter}');
+    perform _check_choice(
+      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -22863,6 +22908,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors, batch.delays)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -22886,7 +22932,7 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action = 'release' then 'released'
+      when u.action in ('release', 'postpone') then 'released'
       when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
@@ -50884,12 +50930,13 @@ Arguments:
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release`, `dead_letter` or `crash`. Null means `ack`. `crash` is a
-    `retry` that counts towards `max_crashes`, for a job whose child process has died.
+  actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
+    `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
+    `postpone` is a `release` that records its error, for a job that another worker may accept.
   results: The result of each ack.
-  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
-    `doctor` reports the job until its next claim.
-  delays: The delay of each `retry` or `release`.
+  errors: The error of each `retry`, `postpone` or `dead_letter`. If a `release` has the error
+    `unknown task`, `doctor` reports the job until its next claim.
+  delays: The delay of each `retry`, `release` or `postpone`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
     call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.

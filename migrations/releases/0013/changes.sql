@@ -6520,6 +6520,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_postpone(bigint[],bigint[],text[],interval[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
@@ -7066,6 +7067,44 @@ begin
   ) due;
 end
 $$;
+
+create or replace function _postpone(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  item record;
+begin
+  for item in
+    select distinct on (u.id, u.token) u.id, u.token, u.error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    order by u.id, u.token, u.ordinal
+  loop
+    -- A job without an error is locked too, so that release_many takes no lock out of order.
+    perform from job j
+    where j.id = item.id and j.token = item.token and j.lease_until > _now()
+    for no key update;
+    if found and item.error is not null then
+      perform _record_errors(array[item.id], array[item.error]);
+      update job j set last_error = left(item.error, 8192) where j.id = item.id;
+    end if;
+  end loop;
+  return array(select outcome from release_many(job_ids, tokens, delays));
+end
+$$;
+
+comment on function _postpone is 'Private: records an error for each job, releases it, and returns the outcomes in input order.';
 
 create or replace function _predecessor_mark()
 returns jsonb
@@ -10444,7 +10483,8 @@ begin
     -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
-    perform _check_choice('action', batch.action, '{ack,retry,crash,release,dead_letter}');
+    perform _check_choice(
+      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -10456,6 +10496,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors, batch.delays)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -10479,7 +10520,7 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action = 'release' then 'released'
+      when u.action in ('release', 'postpone') then 'released'
       when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
@@ -16405,12 +16446,13 @@ Arguments:
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release`, `dead_letter` or `crash`. Null means `ack`. `crash` is a
-    `retry` that counts towards `max_crashes`, for a job whose child process has died.
+  actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
+    `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
+    `postpone` is a `release` that records its error, for a job that another worker may accept.
   results: The result of each ack.
-  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
-    `doctor` reports the job until its next claim.
-  delays: The delay of each `retry` or `release`.
+  errors: The error of each `retry`, `postpone` or `dead_letter`. If a `release` has the error
+    `unknown task`, `doctor` reports the job until its next claim.
+  delays: The delay of each `retry`, `release` or `postpone`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
     call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.

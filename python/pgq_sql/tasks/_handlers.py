@@ -17,7 +17,7 @@ from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import Rebuildable, decoded, log_job
+from ..worker._internal import Rebuildable, decoded, log_job, rollout_delay, unfit_arguments
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
@@ -97,13 +97,12 @@ async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> ob
 
 def _postpone_unknown(job: HeldJob, name: str) -> Snooze | Retry:
     """Leave the job to a newer worker, which may know the task during a rolling deployment."""
-    age = job.observed_at - job.enqueued_at
-    if age > UNKNOWN_GRACE:
+    if job.observed_at - job.enqueued_at > UNKNOWN_GRACE:
         return Retry(reason=f"unknown task {name!r}")
-    seconds = min(max(age.total_seconds() // 4, 1), 300)
+    delay = rollout_delay(job)
     hint = "restart the worker if the task is new, and check that it imports the task's module"
-    log_job(logging.WARNING, job, "unknown task, snoozed for %d s; %s", seconds, hint)
-    return UnknownTask(timedelta(seconds=seconds))
+    log_job(logging.WARNING, job, "unknown task, snoozed for %d s; %s", delay.total_seconds(), hint)
+    return UnknownTask(delay)
 
 
 @contextmanager
@@ -114,11 +113,13 @@ def _calling(
         raise DeadLetter(f"the job has no task name in the header {HEADER!r}")
     if (task := tasks.get(name)) is None:
         raise _postpone_unknown(job, name)
+    codec = task._codec()
     try:
-        codec = task._codec()
         arguments = codec.decode(job.payload)
     except InvalidArgument as error:
-        raise DeadLetter(str(error)) from None
+        if isinstance(codec, Codec) and isinstance(job.payload, Mapping):
+            raise unfit_arguments(job, str(error)) from None
+        raise DeadLetter(str(error)) from None  # no release can read this payload
     if isinstance(codec, Codec) and codec.may_ignore_fields:
         _warn_of_ignored_fields(job, codec)
     if "failure" in arguments:

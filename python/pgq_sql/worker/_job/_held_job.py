@@ -213,6 +213,8 @@ class WorkerContext(NamedTuple):
     """In a child process, passes a job's key and a field of its `HandlerState` to the parent."""
     transaction_slots: TransactionSlots | None = None
     """None in a child process and in a test helper, which run one handler at a time."""
+    is_test: bool = False
+    """Whether a test helper runs the jobs."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

@@ -72,6 +72,14 @@ class UnknownTask(Snooze):
     """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
 
 
+class Postponed(Snooze):
+    """Snoozes a job that this worker cannot run, and records `reason` as the job's error."""
+
+    def __init__(self, delay: timedelta, reason: str = "postponed") -> None:
+        super().__init__(delay)
+        self.args = (reason,)
+
+
 class RecordedRetry(Snooze):
     """Snoozes a job whose failure `save_retry_state` has recorded. It counts as retried."""
 

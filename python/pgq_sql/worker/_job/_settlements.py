@@ -24,6 +24,7 @@ from ._outcomes import (
     JobWaiting,
     Pause,
     PauseGroup,
+    Postponed,
     RecordedRetry,
     Retry,
     Snooze,
@@ -67,7 +68,7 @@ class Settlement:
     pause: Pause | None = None
     """The pause of the job's group, until it has been sent."""
     is_retry: bool = False
-    """Whether a release follows a failure that the handler has recorded."""
+    """Whether a release follows a failure: `error`, or one that the handler has recorded."""
     drops_result: bool = False
     """Whether the handler has returned a value after an ack to which it gave no result."""
     frames: str | None = None
@@ -83,6 +84,8 @@ class Settlement:
     @property
     def action(self) -> str:
         """The action in `settle_and_claim`."""
+        if self.verb == "release" and self.is_retry and self.error:
+            return "postpone"
         return "crash" if self.is_crash and self.verb == "retry" else self.verb
 
     @property
@@ -260,6 +263,9 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return failed_with_reason("retry", delay)
         case DeadLetter():
             return failed_with_reason("dead_letter")
+        case Postponed():
+            error_text, _, _ = describe_reason(chosen, package)
+            return Settlement(job, "release", error_text, chosen.delay, is_retry=True)
         case RecordedRetry():
             return Settlement(job, "release", delay=chosen.delay, is_retry=True)
         case Snooze():
