@@ -23,10 +23,10 @@ class Location(NamedTuple):
 _remembered: ContextVar[Location | None] = ContextVar("pgq_sql.caller", default=None)
 
 
-def warn(warning: Warning, location: Location | None = None) -> None:
-    """Issue a warning, by default for the application's call. A filter may raise it instead."""
+def warn(warning: Warning) -> None:
+    """Issue a warning for the application's call. A filter may raise it instead."""
     __tracebackhide__ = True
-    filename, line, variables = location or _caller()
+    filename, line, variables = _caller()
     module = variables.get("__name__", "<string>")
     registry = variables.setdefault("__warningregistry__", {})
     warnings.warn_explicit(warning, type(warning), filename, line, module, registry)

@@ -5,7 +5,6 @@ The types must match exactly. Anything else, valid or not, is left to the caller
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
 from types import NoneType, UnionType
 from typing import Any, TypeAlias, Union, get_args, get_origin
@@ -15,7 +14,7 @@ from .._db._json import is_storable_text
 Copier: TypeAlias = Callable[[Any], object]
 """Returns a copy of a plain value, which later changes do not affect, or raises NotPlain."""
 
-EXACT_FLOAT = 2**53
+_EXACT_FLOAT = 2**53
 _MAX_DEPTH = 50
 """A deeper value gets the full conversion. pydantic may reject it, or it may contain itself."""
 _ONLY_STR = frozenset({str})
@@ -28,15 +27,23 @@ class NotPlain(Exception):
 def copier(annotation: object) -> Copier | None:
     """Return the copier for an annotation, or None if its values always need a conversion."""
     origin, arguments = get_origin(annotation), get_args(annotation)
-    if origin is None:
-        return next((copy for kind, copy in _COPIERS.items() if kind is annotation), None)
+    if annotation is Any:
+        return copy_json
+    if any(annotation is kind for kind in (str, int, float, bool, dict, list)):
+        return lambda value: copy_json(_exactly(annotation, value))
+    if origin in (Union, UnionType):
+        arguments = tuple(one for one in arguments if one is not NoneType)
+    if not arguments or (found := copier(arguments[-1])) is None:
+        return None
+    item: Copier = found
     if origin is list and len(arguments) == 1:
-        return (item := copier(arguments[0])) and _list_of(item)
-    if origin is dict and len(arguments) == 2 and arguments[0] is str:
-        return (item := copier(arguments[1])) and _dict_of(item)
-    if origin in (Union, UnionType) and len(arguments) == 2 and NoneType in arguments:
-        (other,) = (one for one in arguments if one is not NoneType)
-        return (item := copier(other)) and _optional(item)
+        return lambda value: list(map(item, _exactly(list, value)))
+    if origin is dict and arguments[:-1] == (str,):
+        return lambda value: {
+            copy_json(_exactly(str, key)): item(one) for key, one in _exactly(dict, value).items()
+        }
+    if origin in (Union, UnionType) and len(arguments) == 1:
+        return lambda value: None if value is None else item(value)
     return None
 
 
@@ -54,7 +61,7 @@ def copy_json(value: Any, levels_left: int = _MAX_DEPTH) -> Any:
         ):
             return {key: copy_json(one, levels_left - 1) for key, one in value.items()}
     elif kind is int or kind is float:
-        if -EXACT_FLOAT < value < EXACT_FLOAT:
+        if -_EXACT_FLOAT < value < _EXACT_FLOAT:
             return value
     elif kind is list:
         if levels_left:
@@ -64,58 +71,7 @@ def copy_json(value: Any, levels_left: int = _MAX_DEPTH) -> Any:
     raise NotPlain
 
 
-def _string(value: object) -> object:
-    if type(value) is str and is_storable_text(value):
-        return value
-    raise NotPlain
-
-
-def _integer(value: object) -> object:
-    if type(value) is int and -EXACT_FLOAT < value < EXACT_FLOAT:
-        return value
-    raise NotPlain
-
-
-def _float(value: object) -> object:
-    if type(value) is float and math.isfinite(value):
-        return value
-    raise NotPlain
-
-
-def _boolean(value: object) -> object:
-    if type(value) is bool:
-        return value
-    raise NotPlain
-
-
-def _list_of(item: Copier) -> Copier:
-    def copy(value: object) -> object:
-        if type(value) is list:
-            return list(map(item, value))
+def _exactly(kind: object, value: object) -> Any:
+    if type(value) is not kind:
         raise NotPlain
-
-    return copy
-
-
-def _dict_of(item: Copier) -> Copier:
-    def copy(value: object) -> object:
-        if type(value) is dict:
-            return {_string(key): item(one) for key, one in value.items()}
-        raise NotPlain
-
-    return copy
-
-
-def _optional(item: Copier) -> Copier:
-    return lambda value: None if value is None else item(value)
-
-
-_COPIERS: dict[object, Copier] = {
-    str: _string,
-    int: _integer,
-    float: _float,
-    bool: _boolean,
-    Any: copy_json,
-    dict: _dict_of(copy_json),
-    list: _list_of(copy_json),
-}
+    return value

@@ -126,6 +126,7 @@ def _encode_for_atomic_ack(job: RunningJob, value: object) -> object:
     if isinstance(plain, Unstorable):
         with suppress(Exception):  # the worker then drops the result, and logs the cause
             return _json.encode({"result": value})  # only this form can hold a decimal or a date
+        return Unstorable(plain.reason, None)  # a handle would take the replacement for the value
     return plain  # SQL and `client.wait` then read the value itself
 
 

@@ -38,10 +38,10 @@ _CONCRETE: dict[Any, type] = {
 class TaskField(Field):
     """A field whose annotation may contain abstract collections."""
 
-    def __init__(self, label: str, annotation: object, *, tuples_as_lists: bool = False) -> None:
+    def __init__(self, label: str, annotation: object) -> None:
         self.replaced: set[type] = set()
         """The abstract classes that the annotation contains."""
-        super().__init__(label, self._concrete(annotation), tuples_as_lists=tuples_as_lists)
+        super().__init__(label, self._concrete(annotation))
 
     def repeatable(self, value: Any) -> object:
         """Return an iterator or a view of values as a list, which a field can read and inspect."""

@@ -1,32 +1,30 @@
 """Converts a function's arguments and result to and from JSON, by their annotations.
 
-Encoding decodes the value again, in the form in which jsonb returns it. A value that arrives
-changed causes a warning if its dump stays the same, and an error otherwise.
+Encoding decodes the value again, in the form in which jsonb returns it. A value that would
+arrive changed is an error.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from inspect import Parameter
-from threading import Lock
 from types import NoneType
 from typing import Any, NoReturn
 
-from .._db._json import Unstorable
-from .._text._warnings import Location, warn
 from .._values._field import Field
-from .._values._ignored import Paths, add_paths
-from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
+from ..errors import InvalidArgument, InvalidJson, ResultNotKept
 from ._annotations import TaskField, of_variadic
 from ._argument_hints import for_type, for_value, is_model
 from ._clients import Clients
-from ._definition import annotation_of, bound_keywords, location_of, signature
+from ._definition import annotation_of, bound_keywords, signature
 from ._option_hints import misplaced_option
 
 ARGS = "*"
 """The payload's key for the values of `*args`. Those of `**kwargs` have their own names."""
+RESULT_ERROR = "pgq_result_error"
+"""The only key of the object that is stored in place of a result that does not fit."""
 _KWARGS = "**"
 _VARIADIC: dict[object, str] = {Parameter.VAR_POSITIONAL: ARGS, Parameter.VAR_KEYWORD: _KWARGS}
 _EMPTY = Parameter.empty
@@ -42,7 +40,6 @@ class Codec:
         hint_for: Callable[[object], str | None] = lambda _: None,
     ) -> None:
         self._name, self._function, self._hint_for = name, function, hint_for
-        self._location = location_of(function)
         self._label = label = f"task {name}"
         self._signature = signature(function)
         declared = self._signature.parameters.values()
@@ -51,18 +48,13 @@ class Codec:
         self._named = [one.name for one in named]
         self._positional = [one.name for one in named if one.kind is not one.KEYWORD_ONLY]
         self._required = {one.name for one in named if one.default is _EMPTY}
-        self.may_ignore_fields = False
-        """Whether any argument so far has a type for which `first_ignored_fields` is needed."""
-        # These are never released, so that only one thread reports.
-        self._reported_set, self._reported_unset = Lock(), Lock()
         # An optional parameter needs a field only if a call passes it, so it may have any type.
         self._field = lru_cache(1024)(self._new_field)
         for key in sorted(self._required, key=self._named.index):
             self._field(key)
         self.result: TaskField | None = None
         if (returned := annotation_of(name, function, "return", _EMPTY)) is not _EMPTY:
-            # Rejecting a result loses it, whereas a list loses none of a tuple's items.
-            self.result = TaskField(f"{label}: result", returned, tuples_as_lists=True)
+            self.result = TaskField(f"{label}: result", returned)
         self.returns_value = returned is not NoneType
         self.promises_result = returned not in (_EMPTY, Any, NoneType, NoReturn)
 
@@ -83,43 +75,32 @@ class Codec:
                 if clients.custom_round_trips:
                     _check_clients(field, encoded, clients, key)
             except InvalidArgument as error:
-                try:
-                    payload[key] = _encode_changed(field, one, error, clients)
-                except InvalidArgument as final:
-                    if hint := self._hint_for(one) or for_value(one, self._annotation(key)):
-                        raise type(final)(str(final), hint=hint) from final.__cause__
-                    parameter = self._parameter(key)
-                    if parameter.annotation is _EMPTY and not isinstance(final, InvalidJson):
-                        message = f"{final}; annotate parameter {parameter.name} with its type"
-                        raise type(final)(message, hint=final.hint) from final.__cause__
-                    raise
+                if hint := self._hint_for(one) or for_value(one, self._annotation(key)):
+                    raise type(error)(str(error), hint=hint) from error.__cause__
+                parameter = self._parameter(key)
+                if parameter.annotation is _EMPTY and not isinstance(error, InvalidJson):
+                    message = f"{error}; annotate parameter {parameter.name} with its type"
+                    raise type(error)(message, hint=error.hint) from error.__cause__
+                raise
         return payload
 
     def encode_result(self, value: object, clients: Clients) -> object:
-        """Return the JSON value for a result, or `Unstorable` if it must not be stored.
-
-        Raises InvalidArgument if the value does not match the return annotation.
-        """
+        """Return the JSON value for a result. Raises InvalidArgument if it does not fit."""
         if (field := self.result) is None:
             return value
         if value is None and not self.returns_value:
             return None
-        value = field.repeatable(value)
-        try:
-            valid = field.validate(value)
-        except InvalidArgument as error:
-            if Iterable in field.replaced:  # the task has finished, so it must not run again
-                return Unstorable(str(error))
-            raise
-        try:
-            encoded = field.encode_valid(value, valid)
-            _check_clients(field, encoded, clients)
-        except InvalidArgument as error:
-            try:
-                return _encode_changed(field, value, error, clients, self._location)
-            except InvalidArgument as final:  # also the warning, if a filter raises it
-                return Unstorable(f"{final}. {final.hint}" if final.hint else str(final))
+        encoded = field.encode(value)
+        _check_clients(field, encoded, clients)
+        if _result_error(encoded) is not None:
+            raise InvalidArgument(f"{field.label}: the key {RESULT_ERROR} is reserved")
         return encoded
+
+    def decode_result(self, data: object) -> object:
+        """Return the value for a stored result. Raises ResultNotKept if it did not fit."""
+        if (error := _result_error(data)) is not None:
+            raise ResultNotKept(f"the job is done, but stored no result: {error}")
+        return data if self.result is None else self.result.decode(data)
 
     def decode(self, payload: object) -> dict[str, Any]:
         """Return the keyword arguments that a payload holds, and any positional ones in `ARGS`."""
@@ -127,29 +108,12 @@ class Codec:
             raise InvalidArgument(f"{self._label}: the payload must be a JSON object")
         keywords = dict(payload)
         rest = keywords.pop(ARGS, [])
-        found = {key: self._field(key).decode(one) for key, one in self._bind((), keywords).items()}
+        bound = self._bind((), keywords)
+        found = {key: self._field(key).decode(one, whole=True) for key, one in bound.items()}
         if rest != []:
             first = [found.pop(key, self._parameters[key].default) for key in self._positional]
-            found[ARGS] = [*first, *self._field(ARGS).decode(rest)]
+            found[ARGS] = [*first, *self._field(ARGS).decode(rest, whole=True)]
         return found
-
-    def first_ignored_fields(self, payload: Mapping[str, object]) -> list[str]:
-        """Return the fields that `decode` has ignored, for the first payload that has any.
-
-        If none of them was set, also return the set fields of the first payload that loses any.
-        """
-        if self._reported_set.locked():
-            return []
-        found: Paths = {}
-        for key, one in payload.items():
-            # `decode` accepts an empty `ARGS` without such a parameter.
-            if (key != ARGS or one) and (paths := self._field(key).ignored_fields(one)):
-                # The keys of `**kwargs` may be values, so they get the parameter's name.
-                add_paths(found, self._parameter(key).name, paths)
-        if self._reported_unset.locked():
-            found = {path: is_set for path, is_set in found.items() if is_set}
-        reported = self._reported_set if any(found.values()) else self._reported_unset
-        return sorted(found) if found and reported.acquire(blocking=False) else []
 
     def omitted_defaults(self, payload: Mapping[str, object]) -> dict[str, object]:
         """Return the defaults of the arguments that a payload lacks, if they convert to JSON."""
@@ -161,23 +125,9 @@ class Codec:
                 defaults[key] = None if default is None else self._field(key).encode(default)
         return defaults
 
-    def completed(self, payload: Mapping[str, object]) -> dict[str, object]:
-        """Return a payload with all fields of its models, whether or not they were set."""
-        result = dict(payload)
-        for key, one in payload.items():
-            with suppress(InvalidArgument):
-                result[key] = self._field(key).completed(one)
-        return result
-
-    def same_call(self, payload: Mapping[str, object], other: object) -> bool:
-        """Return whether two payloads have equal arguments."""
-        with suppress(InvalidArgument):
-            return (
-                isinstance(other, Mapping)
-                and payload.keys() == other.keys()
-                and all(self._field(key).same(one, other[key]) for key, one in payload.items())
-            )
-        return False
+    def field_of(self, key: str) -> Field:
+        """Return the field for a key of the payload. Raises InvalidArgument if there is none."""
+        return self._field(key)
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Mapping[str, object]:
         """Return the given arguments by their keys in a payload, in the order of the parameters."""
@@ -242,8 +192,6 @@ class Codec:
                 raise self._unexpected(key) from error
             hint = "Omit the argument, or give the parameter a type that converts to JSON."
             raise InvalidArgument(str(error), hint=known or hint) from error
-        if field.may_ignore_fields:
-            self.may_ignore_fields = True
         return field
 
     def _unexpected(self, key: str) -> InvalidArgument:
@@ -260,25 +208,13 @@ def _check_clients(field: Field, encoded: object, clients: Clients, key: str | N
             raise InvalidJson(
                 f"{field.label}: the client's dumps or loads raised {type(error).__name__}"
             ) from error
-        field.check_loaded(encoded, loaded)
+        if repr(loaded) != repr(encoded):  # == would ignore a change of a number's class
+            try:
+                field.require_same(field.decode(encoded), field.decode(loaded))
+            except InvalidArgument:
+                message = f"{field.label}: the client's dumps or loads changes the value"
+                raise InvalidArgument(message) from None
 
 
-def _encode_changed(
-    field: Field,
-    value: object,
-    error: InvalidArgument,
-    clients: Clients,
-    location: Location | None = None,
-) -> object:
-    """Return the JSON value and warn of the change that `error` describes, or else raise it."""
-    try:
-        encoded = field.encode_changed(value, error)
-        if not clients.can_store({"value": encoded}):
-            raise error
-        warn(ValueChangedWarning(field.summary(error)), location)
-    except ValueChangedWarning:
-        # A filter has turned the warning into an error, which can show the path of the change.
-        raise ValueChangedWarning(str(error), hint=error.hint) from error.__cause__
-    finally:
-        del error  # its traceback refers to this frame
-    return encoded
+def _result_error(data: object) -> object:
+    return data.get(RESULT_ERROR) if isinstance(data, dict) and len(data) == 1 else None

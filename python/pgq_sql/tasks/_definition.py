@@ -12,7 +12,7 @@ from typing import Annotated, Any, Protocol, get_origin, get_type_hints
 
 import psycopg
 
-from .._text._warnings import Location, warn
+from .._text._warnings import warn
 from ..errors import MethodTaskWarning
 
 _RECEIVERS = ("self", "cls")
@@ -141,14 +141,6 @@ def may_expect(function: Callable[..., object], instance: object) -> bool:
 def warn_of_method(name: str) -> None:
     """Warn that a task gets no instance. A caller may still pass a value for its parameter."""
     warn(MethodTaskWarning(_is_method(name)))
-
-
-def location_of(function: Callable[..., object]) -> Location | None:
-    """Return the first line of a function's definition, if it has one."""
-    inner = inspect.unwrap(_underlying(function))
-    if (code := getattr(inner, "__code__", None)) is None:
-        return None
-    return Location(code.co_filename, code.co_firstlineno, getattr(inner, "__globals__", {}))
 
 
 def _is_method(name: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, ClassVar
 
 from .._db._job_options import plain_tree, with_options
 from .._db._payload_with_defaults import PayloadWithDefaults
@@ -24,6 +24,9 @@ class Failure:
 
     Without this annotation, the task receives a dict.
     """
+
+    # A later schema may add a key.
+    __pydantic_config__: ClassVar[Any] = {"extra": "ignore"}
 
     job_id: int
     queue: str

@@ -12,18 +12,25 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from .._db._json import NULL
+from .._db._json import NULL, Unstorable
 from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import Rebuildable, decoded, log_job, rollout_delay, unfit_arguments
+from ..worker._internal import (
+    Rebuildable,
+    decoded,
+    is_success,
+    log_job,
+    rollout_delay,
+    unfit_arguments,
+)
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
 from . import _commit_check, _lifespan, _transactional
 from ._bridge import run_in_loop, run_in_thread
-from ._codec import ARGS, Codec
+from ._codec import ARGS, RESULT_ERROR, Codec
 from ._current import running_job
 from ._failure import with_defaults
 from ._options import HEADER
@@ -120,8 +127,6 @@ def _calling(
         if isinstance(codec, Codec) and isinstance(job.payload, Mapping):
             raise unfit_arguments(job, str(error)) from None
         raise DeadLetter(str(error)) from None  # no release can read this payload
-    if isinstance(codec, Codec) and codec.may_ignore_fields:
-        _warn_of_ignored_fields(job, codec)
     if "failure" in arguments:
         arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
     job._state.convert_result = partial(_result_of, task)
@@ -138,18 +143,6 @@ def _calling(
     finally:
         job._state.transaction_error = None
         running_job.reset(token)
-
-
-def _warn_of_ignored_fields(job: HeldJob, codec: Codec) -> None:
-    if paths := codec.first_ignored_fields(job.payload):
-        log_job(
-            logging.WARNING,
-            job,
-            "ignored stored fields that the task's types do not declare: %.500s; check that the"
-            " producer and the worker run the same release (logged once for each task, or twice if"
-            " the first job had left them unset)",
-            ", ".join(map(repr, paths)),
-        )
 
 
 def _omitted(
@@ -171,8 +164,17 @@ def _result_of(task: AnyTask, value: object) -> object:
 
 
 def _encode(task: AnyTask, result: object) -> object:
+    codec = task._codec()
+    if codec.result is None:
+        return codec.encode_result(result, task._registry._clients)
+    result = codec.result.repeatable(result)  # a generator does its work here, and may fail
     try:
-        return task._codec().encode_result(result, task._registry._clients)
+        return codec.encode_result(result, task._registry._clients)
     except InvalidArgument as error:
-        # A retry would repeat work that has been done.
-        raise DeadLetter(str(error)) from None
+        reason = f"{error}. {error.hint}" if error.hint else str(error)
+    except Exception as error:  # the application's validators may raise anything
+        reason = f"{codec.result.label}: its validation raised {type(error).__name__}"
+    if not is_success(result):  # the task lacks a `raise`, or its generator has not run
+        raise DeadLetter(reason)
+    # The work is done. A retry would repeat it, and `on_failure` might undo it.
+    return Unstorable(reason, {RESULT_ERROR: reason})

@@ -139,7 +139,8 @@ class TaskJob(Generic[T]):
     def result(self, timeout: float | timedelta | None = None) -> T:
         """Wait for the job and return its result. See `Client.wait` for the errors.
 
-        Also raises `ResultNotKept` if the job stored no result, unless the task is `-> None`.
+        Also raises `ResultNotKept` if the job stored no result, unless the task is `-> None`. If
+        the task's return value did not fit its annotation, that error gives the reason.
         Raises `InvalidState` if the enqueue on the default connection is not committed.
         """
         client = self._reader()
@@ -365,17 +366,17 @@ class Task(Generic[P, R, T]):
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """Add a job that calls the function.
 
-        Raises InvalidArgument for a wrong argument, and issues `ValueChangedWarning` for one that
-        will arrive changed, such as a tuple under `Any`. Wrong arguments include a `str` for a
-        `UUID`, a subclass of the annotated model, a `SecretStr`, NaN and NUL. A time zone arrives
-        as its offset, and an abstract collection as a built-in one. Annotate an iterator as
-        `Iterable`. It is read at once, and must not be nested.
+        Raises InvalidArgument for an argument that is wrong or would lose a value. Examples are a
+        `str` for a `UUID`, a subclass of the annotated model, a `SecretStr`, NaN, NUL, the order of
+        an `OrderedDict`, and an excluded field or private attribute that differs from its default.
+        Unless the annotation names its class, a tuple arrives as a list, and a `StrEnum` as a
+        `str`. A time zone arrives as its offset, and an abstract collection as a built-in one.
+        Annotate an iterator as `Iterable`. It is read at once, and must not be nested.
 
         A pydantic model keeps its set fields and the producer's `default_factory` values. Fields
         are stored by `alias`, so a new alias renames one. Give the classes of a union a `Literal`
-        field. Excluded fields and private attributes are lost, with a warning. A worker warns of
-        fields that it ignores, except under a custom serializer, a `before` validator or a
-        collection other than a list, tuple, set or dict.
+        field. A worker does not run a job with a set field that it does not know, unless the model
+        or dataclass has its own setting `extra`. All fields of a dataclass count as set.
         """
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         with self._hook(is_async=False) as report:
@@ -468,8 +469,8 @@ class Task(Generic[P, R, T]):
         return function
 
     def _decode_result(self, value: object) -> T:
-        result = self._codec().result
-        return cast("T", value if result is None else result.decode(value))
+        codec = self._codec()
+        return cast("T", value if codec.result is None else codec.decode_result(value))
 
     def _hook(self, is_async: bool) -> Any:
         """Return the context of an enqueue, in which `testing.eager` runs the jobs."""
@@ -597,7 +598,7 @@ def _no_result(job_id: int) -> ResultNotKept:
     return ResultNotKept(
         f"job {job_id} is done, but stored no result",
         hint="The task acked the job in a transaction, or its result was too large or"
-        " would change in JSON. Annotate a task that has no result with -> None.",
+        " not JSON. Annotate a task that has no result with -> None.",
     )
 
 

@@ -25,15 +25,16 @@ def matches_as_call(job: JobState, whole: Any, part: Any) -> bool:
     if not (name := task_name(job.headers)) or not may_hold_model(job.payload):
         return False
     try:
-        from .._values._equality import contains, without_records
+        from .._values._unset import without_lists
         from ..tasks._task import codecs_of
+        from ._equality import completed, contains, same_call
     except ModuleNotFoundError:  # pydantic is optional
         return False
-    listed, whole, part = map(without_records, (job.payload, whole, part))
+    listed, whole, part = map(without_lists, (job.payload, whole, part))
     if (whole is None or listed == whole) and (part is None or contains(listed, part)):
         return True
     return any(
-        (whole is None or codec.same_call(job.payload, whole))
-        and (part is None or contains(codec.completed(job.payload), part))
+        (whole is None or same_call(codec, job.payload, whole))
+        and (part is None or contains(completed(codec, job.payload), part))
         for codec in codecs_of(name)
     )

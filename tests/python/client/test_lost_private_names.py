@@ -8,7 +8,7 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
-from pgq_sql._values._comparison import Comparison
+from pgq_sql._values._comparison import difference
 
 RENAMER = Path(__file__).parents[2] / "support/apps/renamed_names.py"
 
@@ -112,14 +112,14 @@ def test_attributes_of_a_model():
     class Order(BaseModel):
         number: int
 
-        # pydantic's compiled code sets one of these names, so its source cannot rename them.
+        # pydantic's compiled code sets this name, so its source cannot rename it.
         def __getattribute__(self, name):
-            if name in ("__pydantic_private__", "__pydantic_decorators__"):
+            if name == "__pydantic_private__":
                 raise AttributeError(name)
             return super().__getattribute__(name)
 
         def __getattr__(self, name):
             raise AttributeError(name)
 
-    assert Comparison(None).difference(Order(number=1), Order(number=1)) is None
-    assert Comparison(None).difference(Order(number=1), Order(number=2))
+    assert difference(Order(number=1), Order(number=1), []) is None
+    assert difference(Order(number=1), Order(number=2), [])

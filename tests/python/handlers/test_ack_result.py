@@ -9,7 +9,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql import AsyncClient, BatchConsumer, Client, JobFailed, RunningJob, Worker
+from pgq_sql import AsyncClient, BatchConsumer, Client, ResultNotKept, RunningJob, Worker
 from pgq_sql.celery import App
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
@@ -62,9 +62,9 @@ def test_the_result_is_converted_and_checked_like_a_return_value(client, conn):
     drain(client, tasks)
 
     assert (decimal.result(0), none.result(0)) == (Decimal("9.90"), None)
-    with pytest.raises(JobFailed, match="result"):
+    with pytest.raises(ResultNotKept, match="task price: result"):
         invalid.result(0)
-    assert conn.execute("select count(*) from notes").fetchone() == (2,)
+    assert conn.execute("select count(*) from notes").fetchone() == (3,)
 
 
 @pytest.mark.parametrize("keeps", [False, True], ids=["keep_done", "keep_for"])
@@ -83,7 +83,11 @@ def test_a_result_that_cannot_be_stored_does_not_undo_the_work(client, conn, cap
     assert drain(client, tasks, reraise=True).acked == 1
 
     assert conn.execute("select count(*) from notes").fetchone() == (1,)
-    assert client.get_result(job.job_id).result == (text if text == "x" else None)
+    if text == "x":
+        assert job.result(0) == text
+    else:
+        with pytest.raises(ResultNotKept):
+            job.result(0)
     assert ("result dropped" in caplog.text) == (text != "x")
 
 

@@ -1,12 +1,7 @@
-"""An argument or a result arrives as it was sent, or causes a warning or an error.
+"""An argument or a result arrives with its values, or causes an error."""
 
-The suite turns warnings into errors, so a test that does not expect one covers that filter.
-"""
-
-import asyncio
 import json
 import threading
-import warnings
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -29,8 +24,8 @@ from pydantic import (
     model_validator,
 )
 
-from pgq_sql import Client, InvalidArgument, ResultNotKept, ValueChangedWarning
-from pgq_sql.tasks import Tasks
+from pgq_sql import Client, InvalidArgument, ResultNotKept
+from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain, enqueued
 from support.integrations.task_values import (
     EXACT,
@@ -117,6 +112,8 @@ def test_values_arrive_as_the_annotation_reads_them(client):
         (dict[str, int], OrderedDict(b=1, a=2), {"a": 2, "b": 1}),
         (dict, {"row": OrderedDict(b=1, a=2)}, {"row": {"a": 2, "b": 1}}),
         (Sequence[int], (1, 2), [1, 2]),
+        (Any, {"pair": ("a", 1)}, {"pair": ["a", 1]}),
+        (str | Colour, Colour.RED, "red"),
         (Annotated[str, AfterValidator(str.strip)], " a ", "a"),
         (Careless, Careless(), Careless()),
         # Such a model has no place for the list of unset fields.
@@ -147,13 +144,12 @@ class Renamed(BaseModel):
         (list[Refund], [Refund().approved()], ".0._approved: a private attribute"),
         (Change, Change(Patch()).attempted(), ".attempts"),
         (Patch, StrictPatch(name="hunter2"), ": StrictPatch would arrive as Patch"),
+        (Event | StrictPatch, StrictPatch(), ": StrictPatch would arrive as Event"),
         (Renamed, Renamed(password="hunter2"), ".password: conversion"),
         (Price, Price(cents=1), ".cents: conversion"),
         (OrderedDict[str, str], OrderedDict(b="hunter2", a=""), ": jsonb does not keep the order"),
-        (Any, {"pair": ("hunter2", 1)}, ".pair: tuple would arrive as list"),
         (Any, {1: "hunter2"}, ": conversion to JSON and back changes a key"),
         (Any, Decimal(1), ": Decimal would arrive as str"),
-        (str | Colour, Colour.RED, ": Colour would arrive as str"),
         (Decimal | str, "1", ": str would arrive as Decimal"),
         (deque[int], deque([1], maxlen=2), ""),
         (list[SecretStr], [SecretStr("hunter2")], ".0: conversion"),
@@ -165,42 +161,11 @@ class Renamed(BaseModel):
         pytest.param(int, 10**5000, "", id="too many digits"),
     ],
 )
-def test_a_strict_filter_rejects_every_change(annotation, value, reason):
+def test_an_argument_that_would_lose_a_value_is_rejected(annotation, value, reason):
     with pytest.raises(InvalidArgument) as caught:
         echo(Tasks(Client()), annotation).prepare(value)
     assert str(caught.value).startswith(f"task echo: argument value{reason}")
     assert "hunter2" not in str(caught.value)
-
-
-class Memo(Patch):
-    _seen: bool = False
-
-    def seen(self):
-        self._seen = True
-        return self
-
-
-class StrictMemo(Memo, extra="forbid"):
-    pass
-
-
-def test_a_value_that_keeps_its_dump_is_sent_with_a_warning(client):
-    cases = [
-        (Any, {"hunter2": ("hunter2", 1)}, {"hunter2": ["hunter2", 1]}),
-        (str | Colour, Colour.RED, "red"),
-        (Refund, Refund(dry_run=True).approved(), Refund()),
-        (list[Memo], [Memo(name="hunter2").seen()], [Memo(name="hunter2")]),
-        (StrictMemo, StrictMemo(active=True).seen(), StrictMemo(active=True)),
-        (OrderedDict[str, int], OrderedDict(b=1, a=2), OrderedDict(a=2, b=1)),
-        (float, 2**53 + 1, float(2**53)),
-    ]
-    with pytest.warns(ValueChangedWarning) as caught:
-        received, results = send(client, [case[:2] for case in cases])
-    assert describe(received) == describe(results) == describe([case[2] for case in cases])
-    assert len(caught) == len(cases)
-    for index, warning in enumerate(caught):
-        assert str(warning.message).startswith(f"task echo{index}: argument value: ")
-        assert "hunter2" not in str(warning.message)
 
 
 @pytest.mark.parametrize(
@@ -222,45 +187,59 @@ def test_other_changes_are_rejected_without_a_warning(annotation, value, recwarn
     assert not recwarn
 
 
-def test_a_warning_points_at_the_call(client):
-    task = echo(Tasks(client), Any)
-
-    async def enqueue():
-        await task.async_enqueue((1,))
-
-    calls = [lambda: task.prepare((1,)), lambda: task.using(priority=1).enqueue((1,))]
-    with warnings.catch_warnings(record=True, action="always", category=UserWarning) as caught:
-        for call in calls:
-            call()
-        asyncio.run(enqueue())
-    lines = [*(one.__code__.co_firstlineno for one in calls), enqueue.__code__.co_firstlineno + 1]
-    assert [(one.filename, one.lineno) for one in caught] == [(__file__, line) for line in lines]
+def fussy(value):
+    raise KeyError(value)
 
 
-def test_a_changed_result_is_stored_with_a_warning(client):
-    def refund() -> Refund:
-        return Refund(dry_run=True)
+@pytest.mark.parametrize(
+    ("annotation", "value", "reason"),
+    [
+        (int, "x", ": Input should be a valid integer"),
+        (None, 1, ": Input should be None"),
+        (Refund, Refund(dry_run=True), ".dry_run: an excluded field"),
+        (Any, object(), ": object cannot be converted"),
+        (Annotated[int, AfterValidator(fussy)], 1, ": its validation raised KeyError"),
+        (dict, {"pgq_result_error": "text"}, ": the key pgq_result_error is reserved"),
+    ],
+)
+def test_a_result_that_does_not_fit_is_an_error_of_its_reader(
+    client, caplog, annotation, value, reason
+):
+    tasks, undone, read = Tasks(client), [], []
 
-    tasks = Tasks(client)
-    job = tasks.task(queue="q")(refund).enqueue()
-    with pytest.warns(ValueChangedWarning, match="task refund: result: an excluded") as caught:
-        drain(client, tasks, reraise=True)
-    assert (caught[0].filename, caught[0].lineno) == (__file__, refund.__code__.co_firstlineno)
-    assert job.result(0) == Refund()
+    def work():
+        return value
+
+    work.__annotations__["return"] = annotation
+    undo = tasks.task("undo", queue="q")(lambda failure: undone.append(failure))
+    task = tasks.task(queue="q", on_failure=undo)(work)
+
+    @tasks.task(queue="q")
+    def parent() -> None:
+        with pytest.raises(ResultNotKept) as caught:
+            task.result_of(*current_job().child_results())
+        read.append(str(caught.value))
+
+    job = task.enqueue()
+    parent.using(children=[task.prepare()]).enqueue()
+    assert tasks.worker().run(until_idle=True).acked == 3
+    error = f"task work: result{reason}"
+    assert (job.status(), undone) == ("done", [])
+    assert caplog.text.count(f"result dropped: {error}") == 2
+    assert error in read[0]
+    with pytest.raises(ResultNotKept, match=error):
+        job.result(0)
 
 
-def test_a_strict_filter_acks_without_a_changed_result(client, caplog):
+def test_a_generator_that_has_not_run_is_no_finished_work(client):
     tasks = Tasks(client)
 
     @tasks.task(queue="q")
-    def refund() -> Refund:
-        return Refund(dry_run=True)
+    def lazy() -> int:
+        return (one for one in [1])
 
-    job = refund.enqueue()
-    assert tasks.worker().run(until_idle=True).acked == 1
-    assert "result.dry_run: an excluded field" in caplog.text
-    with pytest.raises(ResultNotKept):
-        job.result(0)
+    lazy.enqueue()
+    assert drain(client, tasks).dead == 1
 
 
 def test_a_result_keeps_its_tuples_as_lists(client):
@@ -302,10 +281,6 @@ def test_a_custom_codec_is_part_of_the_check(client, database, codec, exact, cha
         assert describe(send(custom, [exact])) == describe(([exact[1]], [exact[1]]))
         with pytest.raises(InvalidArgument, match="argument value: the client's dumps or loads"):
             send(custom, [changed])
-        with warnings.catch_warnings(record=True, action="always") as caught:
-            call = echo(Tasks(custom), changed[0]).prepare(changed[1])
-        assert call.payload == {"value": changed[1]}
-        assert [one.category for one in caught] == [ValueChangedWarning]
 
 
 def test_large_floats_stay_floats_in_plain_jobs(client):
@@ -361,7 +336,7 @@ DOUBTFUL = [
     (float, st.floats()),
     (Decimal, st.decimals()),
     (timedelta, st.timedeltas()),
-    (Any, st.tuples(JSON) | st.sets(st.integers()) | st.binary() | st.dates() | patches(Patch)),
+    (Any, st.sets(st.integers()) | st.binary() | st.dates() | patches(Patch)),
     (Patch, patches(StrictPatch)),
     (Refund, st.sampled_from([Refund(), Refund(dry_run=True), Refund().approved()])),
     (Price, st.builds(Price, cents=st.integers(0, 1))),

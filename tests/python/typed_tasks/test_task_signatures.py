@@ -196,7 +196,8 @@ def test_a_decorator_injects_a_parameter_of_any_type(client, conn, tasks, annota
             call()
     client.enqueue("q", {"day": "2030-01-02", "session": 1}, headers={"task": "close"})
     counts = tasks.worker().run(until_idle=True)
-    assert (counts.acked, counts.dead, received) == (1, 1, [(DAY, conn, 2)])
+    assert (counts.acked, counts.dead, received) == (1, 0, [(DAY, conn, 2)])
+    assert "task close: " in conn.execute("select last_error from pgq_sql.jobs").fetchone()[0]
 
 
 @pytest.mark.parametrize("annotation", [psycopg.Connection, "Missing"])

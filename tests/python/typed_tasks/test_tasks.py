@@ -205,17 +205,6 @@ def test_tasks_accept_every_option_of_enqueue():
     assert JobOptions.__annotations__.keys() == names
 
 
-def test_a_wrong_result_fails_the_job(client, tasks):
-    @tasks.task(queue="q", keep_done=MINUTE)
-    def wrong() -> int:
-        return "x"
-
-    job = wrong.enqueue()
-    assert drain(client, tasks).dead == 1
-    with pytest.raises(PgqError, match="task wrong: result"):
-        job.result(MINUTE)
-
-
 def test_options_and_batches(client, conn, tasks):
     task = echo(tasks, priority=3, delay=MINUTE, headers={"a": 1})
     with conn.transaction(force_rollback=True):

@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 
 from ..._db._charsets import UNMAPPED, can_store
-from ..._db._json import as_stored, within_limit
+from ..._db._json import Unstorable, as_stored, within_limit
 from ..._db._records import ENCODING_QUERY, server_encoding
 from ..._db._statements import JsonText
 from ...client._internal import database_of
@@ -53,6 +53,9 @@ async def encode_given(
 
 def encode_result(job: HeldJob, result: object) -> JsonText | None:
     """Return the result as JSON text, or None if there is none to store."""
+    if isinstance(result, Unstorable):
+        log_dropped_result(job, result.reason)
+        result = result.replacement
     if result is None:
         return None
     database = database_of(context_of(job).client)

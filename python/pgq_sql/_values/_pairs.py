@@ -1,0 +1,66 @@
+"""Pairs each part of a Python value with the same part of its JSON value."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Mapping
+from dataclasses import fields, is_dataclass
+from itertools import cycle
+from typing import Any, NamedTuple
+
+from pydantic import BaseModel, RootModel
+
+COLLECTIONS = (list, tuple, deque, set, frozenset)
+
+
+class Pair(NamedTuple):
+    """A part of a value, and its JSON value."""
+
+    value: Any
+    data: Any
+    in_set: bool = False
+    """A set has the order of its JSON array only in the process that encodes it."""
+    extra: str | None = None
+    """The setting `extra`. As in pydantic, a class without settings has those of its model."""
+
+
+def pairs(value: Any, data: Any, in_set: bool = False, extra: str | None = None) -> Iterator[Pair]:
+    """Yield the pair for a value, and those for everything that it contains."""
+    if isinstance(value, BaseModel):
+        extra = value.model_config.get("extra")
+    elif is_dataclass(value):
+        extra = getattr(value, "__pydantic_config__", {}).get("extra", extra)
+    if isinstance(value, RootModel):
+        value = value.__dict__.get("root")
+        yield from pairs(value, data, in_set, extra)
+        return
+    yield Pair(value, data, in_set, extra)
+    for part, stored in _parts(value, data):
+        yield from pairs(part, stored, in_set or isinstance(value, set | frozenset), extra)
+
+
+def attributes(value: Any) -> dict[str, Any]:
+    """Return the fields of a model or dataclass by name."""
+    if isinstance(value, BaseModel):
+        declared = {name: value.__dict__.get(name) for name in type(value).__pydantic_fields__}
+        return declared | (value.__pydantic_extra__ or {})
+    return {f.name: getattr(value, f.name, None) for f in fields(value) if f.init or f.compare}
+
+
+def key_of(value: object, name: str) -> str:
+    """Return the key under which a field of a model or dataclass is stored."""
+    field = getattr(type(value), "__pydantic_fields__", {}).get(name)
+    return getattr(field, "serialization_alias", None) or name
+
+
+def _parts(value: Any, data: Any) -> Iterator[tuple[object, object]]:
+    if isinstance(value, COLLECTIONS) and isinstance(data, COLLECTIONS):
+        # Items of an array may have become one member of a set.
+        yield from zip(cycle(value) if isinstance(value, set | frozenset) else value, data)  # noqa: B905
+    elif isinstance(value, Mapping) and isinstance(data, dict):
+        # A TypedDict has its own order. Keys that are not strings are in the order of `data`.
+        for (key, one), by_position in zip(value.items(), data.values(), strict=False):
+            yield one, data.get(key, by_position)
+    elif isinstance(data, dict) and (isinstance(value, BaseModel) or is_dataclass(value)):
+        for name, one in attributes(value).items():
+            yield one, data.get(key_of(value, name), data.get(name))
