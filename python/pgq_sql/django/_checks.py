@@ -213,7 +213,7 @@ def _dashboard_faults(dashboard: Any) -> Iterator[str]:
         yield f'PGQ["DASHBOARD"] must be a dict, not {type(dashboard).__name__}'
         return
     for key, value in dashboard.items():
-        if key not in (known := _settings.DASHBOARD_DEFAULTS):
+        if key not in (known := _settings.DASHBOARD_KEYS):
             yield f'PGQ["DASHBOARD"] has no key {key!r}; use {", ".join(known)}'
         elif key != "AUTH" and not isinstance(value, bool):
             yield f'PGQ["DASHBOARD"]["{key}"] must be True or False, not {value!r}'

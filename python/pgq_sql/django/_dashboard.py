@@ -41,7 +41,7 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
         schema=_settings.current().schema,
         auth=lambda _: True,
         read_only=options["READ_ONLY"] or not is_permitted(request, "change"),
-        hide_payloads=options["HIDE_PAYLOADS"],
+        hide_payloads=bool(options["HIDE_PAYLOADS"]),
     )
     name = _user_name(request)
     user = UnauthenticatedUser() if name is None else SimpleUser(name)
@@ -53,12 +53,12 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
 
 def _options() -> dict[str, Any]:
     given = _settings.current().dashboard
-    known = _settings.DASHBOARD_DEFAULTS
+    known = _settings.DASHBOARD_KEYS
     if unknown := given.keys() - known:
         raise ImproperlyConfigured(
             f'PGQ["DASHBOARD"] has no key {min(unknown)!r}; use {", ".join(known)}'
         )
-    return {**known, **given}
+    return {key: given.get(key) for key in known}
 
 
 def _user_name(request: HttpRequest) -> str | None:

@@ -31,23 +31,6 @@ def check_urls(**_: Any) -> list[checks.CheckMessage]:
     return [checks.Info(fault, id="pgq_sql.W008") for fault in _faults()]
 
 
-def check_access(**_: Any) -> list[checks.CheckMessage]:
-    """Mention the default, under which every staff user can change every job."""
-    if any(_checks.setting_faults()) or dashboard_url() is None:
-        return []
-    options = _settings.current().dashboard
-    if options.get("AUTH") or options.get("PERMISSIONS"):
-        return []
-    return [
-        checks.Info(
-            "every active staff user can open the job dashboard"
-            + ("" if options.get("READ_ONLY") else " and change all jobs"),
-            hint='To use permissions, set PGQ["DASHBOARD"] = {"PERMISSIONS": True}.',
-            id="pgq_sql.I001",
-        )
-    ]
-
-
 def _faults() -> Iterator[str]:
     options, url = _settings.current().dashboard, dashboard_url()
     if url is None:

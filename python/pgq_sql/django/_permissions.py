@@ -1,4 +1,4 @@
-"""The permissions that the dashboard requires if `PGQ["DASHBOARD"]["PERMISSIONS"]` is set."""
+"""The permissions that the dashboard requires."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ACTIONS = ("view", "change")
 
 def is_permitted(request: HttpRequest, *actions: str) -> bool:
     """Return whether the user has the permission for one of these actions, or needs none."""
-    if not _are_required():
+    if not are_required():
         return True
     user: Any = getattr(request, "user", None)
     names = (f"{_migrating.LABEL}.{action}_job" for action in actions)
@@ -25,7 +25,7 @@ def is_permitted(request: HttpRequest, *actions: str) -> bool:
 
 def create(using: str, apps: Apps = installed, **_: Any) -> None:
     """Receive `post_migrate`, and create the permissions if they are required."""
-    if not _are_required():
+    if not are_required():
         return
     try:
         types: Any = apps.get_model("contenttypes", "ContentType")
@@ -41,5 +41,7 @@ def create(using: str, apps: Apps = installed, **_: Any) -> None:
         )
 
 
-def _are_required() -> bool:
-    return bool(_settings.current().dashboard.get("PERMISSIONS"))
+def are_required() -> bool:
+    """Return `PERMISSIONS`. It is off by default with `AUTH`, which may work without users."""
+    options = _settings.current().dashboard
+    return bool(options.get("PERMISSIONS", options.get("AUTH") is None))

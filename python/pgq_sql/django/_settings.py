@@ -20,12 +20,7 @@ from psycopg.pq import Conninfo
 
 from .._db._conninfo import LOGIN, Login
 
-DASHBOARD_DEFAULTS = {
-    "READ_ONLY": False,
-    "HIDE_PAYLOADS": False,
-    "PERMISSIONS": False,
-    "AUTH": None,
-}
+DASHBOARD_KEYS = ("READ_ONLY", "HIDE_PAYLOADS", "PERMISSIONS", "AUTH")
 
 
 @dataclass(frozen=True)

@@ -27,5 +27,4 @@ class PgqConfig(AppConfig):
         checks.register(_checks.check_configuration, self.label)
         checks.register(_checks.check_environment, self.label)
         checks.register(_dashboard_checks.check_urls, self.label)
-        checks.register(_dashboard_checks.check_access, checks.Tags.security, deploy=True)
         checks.register(_checks.check_database, checks.Tags.database)

@@ -6,7 +6,8 @@
 
 * `READ_ONLY` rejects all actions.
 * `HIDE_PAYLOADS` omits payloads, results and task names.
-* `PERMISSIONS` requires `pgq_sql.view_job`, or `pgq_sql.change_job` for actions.
+* `PERMISSIONS` requires `pgq_sql.view_job`, or `pgq_sql.change_job` for actions. It is True by
+  default, unless `AUTH` is set. `migrate` creates these permissions only if it is True.
 * `AUTH` is the dotted path of a function that replaces the staff check. It receives the request
   and returns True, False or a response. `LoginRequiredMiddleware` applies first.
 """

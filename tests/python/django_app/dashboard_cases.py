@@ -68,6 +68,7 @@ class DashboardTests(TestCase):
     @classmethod
     def setUpTestData(cls):
         cls.staff = User.objects.create(username="ada", is_staff=True)
+        cls.staff.user_permissions.add(Permission.objects.get(codename="change_job"))
         cls.customer = User.objects.create(username="customer")
 
     def setUp(self):
@@ -95,6 +96,8 @@ class DashboardTests(TestCase):
     )
     def test_only_active_staff_have_access(self):
         former = User.objects.create(username="former", is_staff=True, is_active=False)
+        for user in (self.customer, former):
+            user.user_permissions.set(self.staff.user_permissions.all())
         for user, status in ((self.staff, 200), (self.customer, 403), (former, 403)):
             self.client.force_login(user)
             assert self.client.get(QUEUE).status_code == status
@@ -115,17 +118,27 @@ class DashboardTests(TestCase):
             self.staff.user_permissions.set(Permission.objects.filter(codename=codename))
 
         form = form_of(self.client.get(QUEUE))
-        assert not Permission.objects.filter(content_type__app_label="pgq_sql")
-        with options(PERMISSIONS=True):
-            emit_post_migrate_signal(0, False, "default")
-            call_command("remove_stale_contenttypes", interactive=False)
-            assert self.client.get(QUEUE).status_code == 403
-            grant("view_job")
-            assert self.client.get(QUEUE).status_code == 200
-            assert self.client.post(PAUSE, form, FORM).status_code == 403
-            grant("change_job")
-            assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
+        call_command("remove_stale_contenttypes", interactive=False)
+        grant(None)
+        assert self.client.get(QUEUE).status_code == 403
+        assert self.client.post(PAUSE, form, FORM).status_code == 403
+        grant("view_job")
+        assert self.client.get(QUEUE).status_code == 200
+        assert self.client.post(PAUSE, form, FORM).status_code == 403
+        grant("change_job")
+        assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
         assert self.queues.resume_queue("mail")
+
+    def test_permissions_can_be_turned_off_or_added_to_a_function(self):
+        self.client.force_login(self.customer)
+        with options(AUTH="cases.is_customer", PERMISSIONS=True):
+            assert self.client.get(QUEUE).status_code == 403
+        self.client.force_login(self.staff)
+        Permission.objects.filter(content_type__app_label="pgq_sql").delete()
+        with options(PERMISSIONS=False):
+            emit_post_migrate_signal(0, False, "default")
+            assert not Permission.objects.filter(content_type__app_label="pgq_sql")
+            assert self.client.get(QUEUE).status_code == 200
 
     def test_the_admin_links_to_the_dashboard_for_users_who_can_open_it(self):
         def links():
@@ -135,14 +148,13 @@ class DashboardTests(TestCase):
 
         (link,) = links()
         assert self.client.get(link)["Location"] == "/jobs/"
-        with options(PERMISSIONS=True):
-            assert links() == []
+        self.staff.user_permissions.clear()
+        assert links() == []
         with options(AUTH="cases.missing"):
             assert links() == [link]
 
     def test_every_url_of_the_admin_answers(self):
-        kind = ContentType.objects.create(app_label="pgq_sql", model="job")
-        self.addCleanup(ContentType.objects.clear_cache)
+        kind = ContentType.objects.get(app_label="pgq_sql", model="job")
         jobs = "/admin/pgq_sql/job/"
         answers = {
             **{jobs + end: "/jobs/" for end in ("", "1/change/", "1/delete/", "x/history/")},

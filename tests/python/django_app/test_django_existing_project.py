@@ -274,7 +274,7 @@ def test_checks_name_a_half_finished_configuration(project):
     )
     project.write("settings.py", BACKEND + 'ROOT_URLCONF = "urls"\nINSTALLED_APPS[2:] = []\n')
     printed = project.manage("check", "--deploy").stderr
-    for text in ("end in a slash", "hides the dashboard", "AuthenticationMiddleware", "I001"):
+    for text in ("end in a slash", "hides the dashboard", "AuthenticationMiddleware"):
         assert text in printed
     assert "W005" not in printed
 
