@@ -21,6 +21,8 @@ class Host:
     """The words that replace `pgq` on the command line."""
     database: Callable[[], tuple[str, str, Login]]
     """Returns the values that replace `--dsn` and `--schema`, and the source of the login."""
+    time_zone: str | None
+    """The default zone of cron expressions."""
     handlers: str
     """The default argument of `worker`."""
     modules: Sequence[str]

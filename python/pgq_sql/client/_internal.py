@@ -110,6 +110,7 @@ def blocking_client(client: AsyncClient) -> Client:
     pool = origin.connector.pool
     target = origin.target if pool is None else ""
     blocking = Client(target, schema=client.schema, dumps=origin.dumps, loads=origin.loads)
+    blocking._time_zone = client._time_zone
     if pool is None:
         return blocking
     connector = LoopConnector(async_pool=pool, loop=running_loop())

@@ -41,11 +41,9 @@ _HARMLESS = re.compile(
     r"|BEAT_(SCHEDULE_FILENAME|MAX_LOOP_INTERVAL|SYNC_EVERY)"
 )
 
-_UTC = ("UTC", "Etc/UTC")
-
 # With one of these values, a setting asks for what the adapter does anyway.
 _HARMLESS_VALUES: dict[str, tuple[object, ...]] = {
-    "TIMEZONE": (*_UTC, None, ""),
+    "TIMEZONE": (None, ""),
     "ENABLE_UTC": (True,),
     "IMPORTS": ((), [], None),
     "INCLUDE": ((), [], None),
@@ -59,7 +57,6 @@ _HARMLESS_VALUES: dict[str, tuple[object, ...]] = {
     "EAGER_PROPAGATES_EXCEPTIONS": (False,),
 }
 
-_TIMEZONE = "A cron schedule uses UTC unless you pass timezone= to tasks.schedule."
 _IMPORTS = 'Import these modules in the tasks.py of an app, or list all in PGQ["TASK_MODULES"].'
 _PROPAGATES = "Use pgq_sql.testing.eager(reraise=True)."
 _RERUNS = "A job runs again after a crash or a shutdown that interrupts it. Make tasks idempotent."
@@ -68,8 +65,8 @@ _HINTS = {
         "Periodic tasks that this scheduler stores, as django-celery-beat does, no longer run."
         " Declare each with tasks.schedule, or create it at run time with client.schedule."
     ),
-    "TIMEZONE": _TIMEZONE,
-    "ENABLE_UTC": f"{_TIMEZONE} An eta or expires without a time zone is also in UTC.",
+    "TIMEZONE": "A cron schedule uses TIME_ZONE unless you pass timezone= to tasks.schedule.",
+    "ENABLE_UTC": "An eta or expires without a time zone is in UTC.",
     "IMPORTS": _IMPORTS,
     "INCLUDE": _IMPORTS,
     "QUEUES": "Give each task its queue=. List those that only calls name in App(queues=...).",
@@ -106,19 +103,7 @@ def messages() -> Iterator[checks.CheckMessage]:
         if replacement:
             if value:
                 yield checks.Warning(text, hint=replacement, id="pgq_sql.W010")
+        elif key == "TIMEZONE" and value == settings.TIME_ZONE:
+            continue
         elif not _HARMLESS.fullmatch(key) and value not in _HARMLESS_VALUES.get(key, ()):
             yield checks.Info(text, hint=_HINTS.get(key, _OTHER_HINT), id="pgq_sql.I003")
-    yield from _time_zone_messages()
-
-
-def _time_zone_messages() -> Iterator[checks.Info]:
-    """Report the schedules that Celery, without a zone of its own, ran in Django's `TIME_ZONE`."""
-    if getattr(settings, "CELERY_TIMEZONE", None) or settings.TIME_ZONE in _UTC:
-        return
-    schedules = tasks._schedules.items()
-    if names := sorted(name for name, one in schedules if one.cron and not one.timezone):
-        yield checks.Info(
-            f"Celery obeys TIME_ZONE, but these schedules use UTC: {', '.join(names)}",
-            hint='Pass timezone=settings.TIME_ZONE to tasks.schedule, or timezone="UTC".',
-            id="pgq_sql.I004",
-        )

@@ -69,11 +69,12 @@ class _FromSettings:
         alias, schema = _settings.alias(), _settings.current().schema
         # The test runner changes this dictionary in place, and sends no signal.
         entry = connections[alias].settings_dict
-        key = alias, schema, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
+        key = alias, schema, settings.TIME_ZONE, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
         known, resolved = self._cached
         if key != known:
             target = with_login(_settings.unchecked_conninfo(), _settings.backend_login())
             plain: Any = self._kind(target, schema=schema)
+            plain._time_zone = self._time_zone
             # An idle connection would keep the test runner from dropping the test database.
             database = database_of(plain).without_idle_connections(_settings.require_access)
             current = partial(_default_connection, self._kind, alias)
@@ -84,6 +85,10 @@ class _FromSettings:
     @property
     def schema(self) -> str:
         return _settings.current().schema
+
+    @property
+    def _time_zone(self) -> str | None:
+        return settings.TIME_ZONE or None
 
     @property
     def _is_migrating(self) -> bool:

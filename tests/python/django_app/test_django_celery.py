@@ -161,33 +161,13 @@ def test_settings_are_named_if_only_the_views_import_the_adapter(tmp_path, datab
     assert sorted(one[:2] for one in found) == list(zip(("I003", "W010"), values, strict=True))
 
 
-SCHEDULES = """
-from datetime import timedelta
-from pgq_sql.django import tasks
-
-tasks.schedule(echo.prepare(1), name="no zone", cron="0 7 * * *")
-tasks.schedule(echo.prepare(1), name="zone", cron="0 7 * * *", timezone="UTC")
-tasks.schedule(echo.prepare(1), name="interval", every=timedelta(hours=1))
-"""
-
-
-@pytest.mark.parametrize(
-    ("values", "is_reported"),
-    [
-        ({"TIME_ZONE": "Europe/Berlin"}, True),
-        ({"TIME_ZONE": "UTC"}, False),
-        ({"TIME_ZONE": "Europe/Berlin", "CELERY_TIMEZONE": "UTC"}, False),
-    ],
-)
-def test_check_names_schedules_that_leave_djangos_zone(tmp_path, database, values, is_reported):
+@pytest.mark.parametrize(("zone", "is_reported"), [("Europe/Berlin", False), ("UTC", True)])
+def test_celerys_zone_is_named_if_it_is_not_djangos(tmp_path, database, zone, is_reported):
     project = Project(tmp_path, database)
-    project.write("shop/tasks.py", TASKS + SCHEDULES)
-    write_settings(project, values)
+    project.write("shop/tasks.py", TASKS)
+    write_settings(project, {"TIME_ZONE": "Europe/Berlin", "CELERY_TIMEZONE": zone})
 
-    report = project.manage("check", "--fail-level", "WARNING").stderr
-
-    expected = "(pgq_sql.I004) Celery obeys TIME_ZONE, but these schedules use UTC: no zone\n"
-    assert expected in report if is_reported else not report
+    assert [name for _, name, _ in reported(project)] == ["CELERY_TIMEZONE"] * is_reported
 
 
 ADMIN_SETTINGS = """

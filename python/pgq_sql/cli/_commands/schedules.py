@@ -37,7 +37,8 @@ Cron = Annotated[
 ]
 Every = Annotated[timedelta | None, duration_option("Fixed interval, instead of --cron.")]
 Timezone = Annotated[
-    str | None, typer.Option(help="Time zone of --cron, such as Europe/Berlin. Default: UTC.")
+    str | None,
+    typer.Option(help="Time zone of --cron, such as Europe/Berlin. Default: UTC, or Django's."),
 ]
 
 group = typer.Typer(invoke_without_command=True)
@@ -218,6 +219,8 @@ def next_(
             )
         row = _find(ctx.client, name)
         cron, every, timezone = row.cron, row.every, row.timezone
+    if cron is not None and timezone is None:
+        timezone = ctx.client._time_zone
     runs = ctx.client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
     zone = _canonical_zone(timezone) if timezone else "UTC"
     rows = ((run, _local_time(run, zone)) for run in runs)

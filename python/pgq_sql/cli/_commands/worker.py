@@ -313,6 +313,8 @@ def _create_worker(
     elif ctx.names_database:
         check_dsn(ctx.dsn)
         client = kind(ctx.target, schema=ctx.schema)
+        if host := current_host.get():
+            client._time_zone = host.time_zone
     else:
         # The handlers' module may have set PGQ_DSN, and that of --schedules still can.
         check_dsn(os.environ.get("PGQ_DSN", ""))

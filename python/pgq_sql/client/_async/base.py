@@ -15,6 +15,9 @@ from .database import Database, Row
 class BaseClient:
     """Calls the functions of one schema by name."""
 
+    _time_zone: str | None = None
+    """The default zone of cron expressions, which a framework may set. None means UTC."""
+
     def __init__(
         self,
         conninfo: str | AsyncPool | None = None,

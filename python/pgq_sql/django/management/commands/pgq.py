@@ -100,6 +100,7 @@ class Command(BaseCommand):
         return Host(
             name=f"{self._program} pgq",
             database=_database,
+            time_zone=settings.TIME_ZONE or None,
             handlers="pgq_sql.django:tasks",
             modules=[*modules, *filter(None, [settings.SETTINGS_MODULE])],
             before_worker=partial(self._before_worker, skip_checks),
