@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from typing import Any
 
+from ..errors import InvalidState
 from ..tasks import Task, TaskJob, Tasks
 
 _APP = "pgq_sql.django"
@@ -52,8 +53,15 @@ def enqueue(
     from django.db import connections
     from django.utils import timezone, translation
 
+    from ..django import _tenants
+
     if not _in_coroutine():
         return task.enqueue(*args, **kwargs)
+    if _tenants.are_used():
+        raise InvalidState(
+            "a coroutine cannot enqueue this task directly, because its tenant is unknown there",
+            hint="Write await sync_to_async(task.delay)(...).",
+        )
 
     # A copied context does not provide these in another thread. asgiref's bridges would, but a
     # plain function in a running event loop can use neither of them.

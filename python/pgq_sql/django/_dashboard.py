@@ -21,7 +21,7 @@ from django.views.decorators.csrf import csrf_exempt
 from starlette.authentication import SimpleUser, UnauthenticatedUser
 
 from ..web import create_app
-from . import _asgi, _gevent, _settings
+from . import _asgi, _gevent, _settings, _tenants
 from ._permissions import ACTIONS, is_permitted
 
 
@@ -93,6 +93,8 @@ def _is_staff(request: HttpRequest) -> bool:
             "the dashboard requires a staff login: add Django's AuthenticationMiddleware to"
             ' MIDDLEWARE, or set PGQ["DASHBOARD"]["AUTH"]'
         )
+    if _tenants.current() is not None:
+        return False  # the staff of one tenant would see the jobs of all
     return bool(request.user.is_active and getattr(request.user, "is_staff", False))
 
 

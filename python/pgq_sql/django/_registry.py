@@ -12,9 +12,9 @@ from django.utils.module_loading import import_string
 
 from ..errors import InvalidArgument
 from ..tasks import Tasks
-from ..tasks._context_headers import HeadersFunction
+from ..tasks._context_headers import Headers, HeadersFunction
 from ..tasks._definition import check_lifespan
-from . import _admins, _hints, _setting_functions, _settings
+from . import _admins, _hints, _setting_functions, _settings, _tenants
 from ._connections import async_client, client
 from ._discovery import discover, import_views, skipped
 
@@ -107,6 +107,16 @@ class DjangoTasks(Tasks):
 
     def _get_headers_function(self) -> HeadersFunction | None:
         return _setting_functions.headers()
+
+    def _framework_headers(self) -> Headers:
+        return _tenants.headers()
+
+    async def _async_framework_headers(self) -> Headers:
+        return await _tenants.async_headers()
+
+    def _around_call(self, job: Any, call: Callable[[], object], /) -> Callable[[], object]:
+        job._state.django_alias = _settings.alias()
+        return _tenants.in_tenant(job.headers, call)
 
     def _get_middleware(self) -> tuple[Callable[[Any], Any], ...]:
         # Ours is the outermost, so that it also reports a failure of the project's middleware.

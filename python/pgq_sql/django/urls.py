@@ -8,8 +8,9 @@
 * `HIDE_PAYLOADS` omits payloads, results and task names.
 * `PERMISSIONS` requires `pgq_sql.view_job`, or `pgq_sql.change_job` for actions. It is True by
   default, unless `AUTH` is set. `migrate` creates these permissions only if it is True.
-* `AUTH` is the dotted path of a function that replaces the staff check. It receives the request
-  and returns True, False or a response. `LoginRequiredMiddleware` applies first.
+* `AUTH` is the dotted path of a function that replaces the check for a staff user (with
+  django-tenants, of the public schema). It receives the request and returns True, False or a
+  response. `LoginRequiredMiddleware` applies first.
 """
 
 from django.urls import path, re_path

@@ -41,7 +41,7 @@ from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
 from ..worker import Consumer, Schedule
 from ._clients import Clients
-from ._context_headers import HeadersFunction, check_headers_function
+from ._context_headers import Headers, HeadersFunction, check_headers_function
 from ._definition import check_lifespan, qualified_name
 from ._option_faults import option_faults
 from ._options import JobOptions, WorkerOptions
@@ -472,6 +472,17 @@ class Tasks(_Registry[S]):
 
     def _get_headers_function(self) -> HeadersFunction | None:
         return self._headers_function
+
+    def _framework_headers(self) -> Headers:
+        """Return the headers with which a framework passes the caller's state to a job."""
+        return {}
+
+    async def _async_framework_headers(self) -> Headers:
+        return {}
+
+    def _around_call(self, _job: Any, call: Callable[[], object], /) -> Callable[[], object]:
+        """Wrap the call of a task. Unlike middleware, the result runs in the task's own thread."""
+        return call
 
     def _get_middleware(self) -> tuple[Callable[[Any], Any], ...]:
         return self._middleware

@@ -85,6 +85,9 @@ class Registry(Protocol):
 
     def _get_lifespan(self) -> Callable[..., object] | None: ...
     def _get_headers_function(self) -> HeadersFunction | None: ...
+    def _framework_headers(self) -> Headers: ...
+    async def _async_framework_headers(self) -> Headers: ...
+    def _around_call(self, job: Any, call: Callable[[], object], /) -> Callable[[], object]: ...
     def _enqueue_hints(self) -> AbstractContextManager[None]: ...
     def _argument_hint(self, value: object, /) -> str | None: ...
 
@@ -383,7 +386,8 @@ class Task(Generic[P, R, T]):
             try:
                 client = self._producer(self._registry._clients.sync)
                 if self._children:
-                    rows = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
+                    tree = self._tree(payload, self._context())
+                    rows = client.enqueue_tree(tree, conn=self._merged.get("conn"))
                     report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
                 row = client.enqueue(payload=payload, **self._options(self._context()))
@@ -399,12 +403,13 @@ class Task(Generic[P, R, T]):
         async with self._hook(is_async=True) as report:
             try:
                 client = self._producer(self._registry._clients.async_)
+                context = await self._async_context()
                 if self._children:
-                    tree = self._tree(payload)
+                    tree = self._tree(payload, context)
                     rows = await client.enqueue_tree(tree, conn=self._merged.get("conn"))
                     report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
-                row = await client.enqueue(payload=payload, **self._options(self._context()))
+                row = await client.enqueue(payload=payload, **self._options(context))
             except Exception:
                 with self._registry._enqueue_hints():
                     raise
@@ -420,7 +425,7 @@ class Task(Generic[P, R, T]):
         with self._hook(is_async=False) as report:
             with self._registry._enqueue_hints():
                 client = self._producer(self._registry._clients.sync)
-                rows = client.enqueue_many(**self._batch(calls))
+                rows = client.enqueue_many(**self._batch(calls, self._context()))
             report(rows)
             return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
@@ -429,7 +434,7 @@ class Task(Generic[P, R, T]):
         async with self._hook(is_async=True) as report:
             with self._registry._enqueue_hints():
                 client = self._producer(self._registry._clients.async_)
-                rows = await client.enqueue_many(**self._batch(calls))
+                rows = await client.enqueue_many(**self._batch(calls, await self._async_context()))
             report(rows)
             return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
@@ -499,6 +504,12 @@ class Task(Generic[P, R, T]):
 
     def _context(self) -> Headers:
         """Return the headers that the registry adds to all jobs of one enqueue."""
+        return {**self._registry._framework_headers(), **self._application_headers()}
+
+    async def _async_context(self) -> Headers:
+        return {**await self._registry._async_framework_headers(), **self._application_headers()}
+
+    def _application_headers(self) -> Headers:
         return context_headers(self._registry._get_headers_function(), self._registry._clients)
 
     def _options(self, context: Headers) -> dict[str, Any]:
@@ -506,9 +517,9 @@ class Task(Generic[P, R, T]):
         headers = {**context, **self._merged["headers"]}
         return with_follow_up({**self._merged, "headers": headers}, context)
 
-    def _tree(self, payload: dict[str, object]) -> Tree:
+    def _tree(self, payload: dict[str, object], context: Headers) -> Tree:
         """Return the argument of `enqueue_tree` for a call of this task and its descendants."""
-        return self._node(Call(self, payload), self._context(), depth=0)
+        return self._node(Call(self, payload), context, depth=0)
 
     def _node(self, call: Call, context: Headers, depth: int) -> Tree:
         """Return a node of the tree whose root is a call of this task."""
@@ -526,8 +537,7 @@ class Task(Generic[P, R, T]):
         node["children"] = [self._node(child, context, depth + 1) for child in call.task._children]
         return cast("Tree", node)
 
-    def _batch(self, calls: Iterable[Call]) -> dict[str, Any]:
-        context = self._context()
+    def _batch(self, calls: Iterable[Call], context: Headers) -> dict[str, Any]:
         shared, payloads, jobs = dict(self._merged), [], []
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:

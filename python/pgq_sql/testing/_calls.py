@@ -231,6 +231,7 @@ class _Call:
 
     def _begin(self) -> Callable[[], None]:
         """Set the handler's savepoint, and return the function that ends it."""
+        _django.note_callers_blocks()
         if self._transaction is None:
             return lambda: None
         end = self._transaction.begin_handler()

@@ -6,6 +6,7 @@ from support.integrations.django_project import Project
 
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend", "OPTIONS": {"RETRY": True}}}
+DATABASES["other"] = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
 """
 
 MODELS = """
@@ -21,7 +22,7 @@ from datetime import timedelta
 
 from django.db import connection, transaction
 from pgq_sql import StepFailed
-from pgq_sql.django import tasks
+from pgq_sql.django import atomic_ack, tasks
 from pgq_sql.tasks import async_current_job, current_job
 
 from .models import Note
@@ -43,7 +44,7 @@ def write(fail: bool) -> int:
     job = current_job()
     job.step("plain", lambda: Note.objects.create(n=0).pk)
     with transaction.atomic():
-        job.step("atomic", lambda: Note.objects.create(n=1).pk, conn=connection)
+        job.step("atomic", lambda: Note.objects.create(n=1).pk)
         if fail and job.attempt == 1:
             raise OSError
     if fail and job.attempt == 2:
@@ -79,20 +80,40 @@ def compensate(in_block: bool) -> None:
         job.step("after", lambda: Note.objects.create(n=1).pk)
 
 @tasks.task()
+def unsaveable(alias: str, method: str) -> None:
+    with transaction.atomic(alias):
+        getattr(current_job(), method)("write", lambda *_: finished.append("ran"))
+
+@tasks.task()
+@atomic_ack
+def acking() -> None:
+    for n in (0, 1):
+        current_job().step(str(n), lambda: Note.objects.create(n=n).pk)
+    if current_job().attempt == 1:
+        raise OSError
+
+@tasks.task()
 def wait_in_block() -> None:
     with transaction.atomic():
         current_job().wait_for("go")
 """
 
 TESTS = """
+import asyncio
+from datetime import timedelta
+
+from django.db import transaction
 from django.test import TestCase, TransactionTestCase
 from pgq_sql.django import client, tasks
 from pgq_sql.django.testing import async_drain, drain
 
 from .models import Note
-from .tasks import compensate, coroutine, finished, standard, typed, wait_in_block
+from .tasks import acking, compensate, coroutine, finished, standard, typed
+from .tasks import unsaveable, wait_in_block
 
 class Shared:
+    databases = {"default", "other"}
+
     def setUp(self):
         finished.clear()
 
@@ -139,6 +160,20 @@ class Shared:
             self.assert_written_once()
             Note.objects.all().delete()
 
+    def test_a_step_that_cannot_be_saved_in_the_block_does_not_run(self):
+        unsaveable.enqueue("other", "step")
+        unsaveable.enqueue("default", "transactional_step")
+        runs = drain(with_scheduled=True).runs
+        self.assertEqual(([run.outcome for run in runs], finished), (["dead"] * 2, []))
+        for run in runs:
+            self.assertIn("cannot be saved in atomic()", str(run.exception))
+
+    def test_the_blocks_of_the_caller_of_a_drain_do_not_count(self):
+        with transaction.atomic("other"):
+            acking.enqueue()
+            self.assertEqual(drain(with_scheduled=True).acked, 1)
+        self.assert_written_once()
+
     def test_wait_in_a_block_that_is_rolled_back(self):
         job = wait_in_block.enqueue()
         self.assertEqual(drain().waits, {job.job_id: "go"})
@@ -149,6 +184,18 @@ class InTransaction(Shared, TestCase):
     pass
 
 class Committed(Shared, TransactionTestCase):
+    def test_a_rollback_undoes_the_steps_in_workers(self):
+        for run in (
+            lambda: tasks.worker().run(until_idle=True),
+            lambda: asyncio.run(tasks.async_worker().run(until_idle=True)),
+            lambda: tasks.worker(processes=1).run(until_idle=True),
+        ):
+            job = acking.using(retry_delay=timedelta(0)).enqueue()
+            run()
+            self.assertEqual(job.status(), "done")
+            self.assert_written_once()
+            Note.objects.all().delete()
+
     def test_worker(self):
         result = standard.enqueue(False)
         for name in ("nap", "go"):
@@ -166,4 +213,4 @@ def test_steps(tmp_path, server, database):
     for name, text in {"models": MODELS, "tasks": TASKS, "tests": TESTS}.items():
         project.write(f"shop/{name}.py", text)
 
-    assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr
+    assert "Ran 16 tests" in project.manage("test", "shop.tests").stderr

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AsyncExitStack, ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Any
@@ -22,6 +22,8 @@ _POOL_TIMEOUT = 3600.0
 
 in_test = ContextVar("pgq_sql.django_test", default=False)
 """Whether the handler's ORM calls must run in the thread that has a test's open transaction."""
+_callers_blocks: ContextVar[Mapping[object, int]] = ContextVar("pgq_sql.django_blocks")
+"""The number of atomic blocks that each connection had open when the handler began."""
 
 
 def call(function: Callable[..., Any], *arguments: object) -> Any:
@@ -105,6 +107,22 @@ def _pools() -> Iterator[tuple[str, Any, set[str]]]:
             and hasattr(pool, "resize")
         ):
             yield alias, pool, set() if options is True else set(options)
+
+
+def note_callers_blocks() -> None:
+    """Record the atomic blocks around a handler that runs in its caller's thread, as in a test."""
+    _callers_blocks.set({one: len(one.atomic_blocks) for one in _initialized()})
+
+
+def in_atomic_blocks() -> list[Any]:
+    """Return the connections of this thread on which the handler has an atomic block open."""
+    outer = _callers_blocks.get({})
+    return [one for one in _initialized() if len(one.atomic_blocks) > outer.get(one, 0)]
+
+
+def _initialized() -> list[Any]:
+    connections = _connections()
+    return [] if connections is None else list(connections.all(initialized_only=True))
 
 
 def close_connections() -> None:

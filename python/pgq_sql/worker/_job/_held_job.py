@@ -140,6 +140,8 @@ class HandlerState:
     """Returns the context of a step's function. An exception from it keeps the step unsaved."""
     gave_result: bool = False
     """Whether the handler has passed its result to its own ack, or has none to pass."""
+    django_alias: str | None = None
+    """The key of the job's database in Django's `DATABASES`, if the Django app runs the job."""
     progress: JsonText | None = None
     """The value of the last call of `set_progress`."""
     hidden_progress_key: str | None = None

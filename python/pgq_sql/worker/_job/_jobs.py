@@ -127,7 +127,9 @@ class RunningJob(HeldJob):
 
         With `conn`, the result is stored in that connection's open transaction, which may belong
         to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
-        the next wait, and roll it back if this method raises.
+        the next wait, and roll it back if this method raises. In `atomic()`, a task of the Django
+        app uses that block's connection by default. Any other step without `conn` raises
+        InvalidState there, as does one in a block of another database.
 
         With `max_attempts`, an exception of `fn` does not reach the handler. The job runs again
         after its backoff, without using one of its own attempts. After the step's last attempt,
