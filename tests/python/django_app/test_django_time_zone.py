@@ -57,7 +57,7 @@ def test_schedules_that_are_created_at_run_time(project, client):
         + """
 client.schedule("sync", close.prepare(), cron="0 3 * * *")
 asyncio.run(async_client.schedule("async", "default", cron="0 3 * * *"))
-call_command("pgq", "schedules", "set", "command", "default", "--cron", "0 3 * * *")
+call_command("pgq", "schedules", "add", "command", "default", "--cron", "0 3 * * *")
 call_command("pgq", "schedules", "next", "--cron", "0 3 * * *")
 print("at", client.next_runs("0 3 * * *", n=1)[0].timestamp() % 86400 / 3600)
 """
