@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import partial, wraps
 from typing import ParamSpec, TypeVar, overload
+from weakref import WeakSet
 
 from django.db import connections, transaction
 
@@ -23,6 +24,7 @@ R = TypeVar("R")
 
 _open_for: ContextVar[object] = ContextVar("pgq_sql.atomic_ack", default=None)
 """The job that an enclosing block will ack."""
+_wrappers: WeakSet[Callable[..., object]] = WeakSet()
 
 
 @overload
@@ -56,7 +58,14 @@ def atomic_ack(function: Callable[P, R] | None = None, /) -> object:
             returned.append(value := function(*args, **kwargs))
             return value  # type: ignore[no-any-return]
 
+    _wrappers.add(in_transaction)
     return in_transaction
+
+
+def without_atomic_ack(function: Callable[..., object]) -> Callable[..., object]:
+    """Return the function to which the decorator passes its arguments, if it is the outermost."""
+    unwrapped: Callable[..., object] = inspect.unwrap(function, stop=lambda f: f not in _wrappers)
+    return unwrapped
 
 
 class _Block(ExitStack):

@@ -44,7 +44,8 @@ class PgqBackend(ConfiguredBackend):
 
     `task_started` is sent for each attempt and after each wait. `task_finished` is sent before the
     final outcome is stored, but not after a cancellation, expiry, crash or interruption. An
-    exception after `atomic_ack` has committed counts as a success.
+    exception after `atomic_ack` has committed counts as a success. So does a return value that is
+    not JSON, but `return_value` then raises ResultNotKept.
 
     Each coroutine has its own event loop, and is not cancelled if its lease is lost.
     """

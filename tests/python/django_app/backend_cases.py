@@ -16,7 +16,7 @@ from django.db import connection, transaction
 from django.test import override_settings
 from django.test.utils import CaptureQueriesContext
 
-from pgq_sql import Consumer, InvalidJson, JobFailed, NotAllowed
+from pgq_sql import Consumer, InvalidJson, JobFailed, NotAllowed, ResultNotKept
 from pgq_sql.django import client, tasks
 from pgq_sql.django._backend._api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from pgq_sql.django.backend import PgqBackend, prepare
@@ -217,12 +217,42 @@ def test_an_alias_with_retry_retries_up_to_the_limit_of_the_queue(sent):
 
 
 @pytest.mark.parametrize("alias", ["default", "retrying"])
-def test_a_return_value_that_is_not_json_fails_at_once(alias):
-    result = finished(shop.return_a_set.using(backend=alias).enqueue())
-    assert (result.status, [one.exception_class for one in result.errors]) == (
-        "FAILED",
-        [TypeError],
-    )
+@pytest.mark.parametrize("name", ["return_a_set", "ack_a_set"])
+def test_a_return_value_that_is_not_json_leaves_the_job_done(alias, name, caplog):
+    result = finished(getattr(shop, name).using(backend=alias).enqueue())
+    assert (result.status, result.attempts, result.errors) == ("SUCCESSFUL", 1, [])
+    with pytest.raises(ResultNotKept, match=r"is not JSON.*set"):
+        _ = result.return_value
+    assert "result dropped: the return value is not JSON" in caplog.text
+
+
+def test_a_generator_has_not_done_its_work():
+    result = finished(shop.generate.using(backend="retrying").enqueue())
+    assert (result.status, result.attempts) == ("FAILED", 1)
+
+
+@pytest.mark.parametrize("name", ["return_a_set", "ack_a_set"])
+def test_an_unknown_argument_leaves_the_job_to_a_newer_worker(name):
+    result = getattr(shop, name).enqueue(dry_run=True)
+    tasks.worker().run(until_idle=True)
+    job = client.get_job(int(result.id))
+    client.cancel(job.job_id)
+    assert job.state in ("scheduled", "ready")
+    assert "unexpected keyword argument 'dry_run'" in job.last_error
+
+
+def failing_afterwards(handler):
+    def handle(job):
+        handler(job)
+        raise OSError
+
+    return handle
+
+
+def test_without_retry_a_failure_of_middleware_does_not_repeat_the_task():
+    with override_settings(PGQ=settings.PGQ | {"MIDDLEWARE": [failing_afterwards]}):
+        result = finished(shop.add.enqueue(1))
+    assert (result.status, result.attempts) == ("FAILED", 1)
 
 
 def test_a_failing_receiver_does_not_fail_the_task():

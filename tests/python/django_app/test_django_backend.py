@@ -24,7 +24,7 @@ from pathlib import Path
 
 from django.conf import settings
 
-from pgq_sql.django import tasks
+from pgq_sql.django import atomic_ack, tasks
 
 task = import_module(settings.API).task
 
@@ -49,6 +49,17 @@ def fail(context, until=99):
 @task
 def return_a_set():
     return {1}
+
+
+@task
+@atomic_ack
+def ack_a_set():
+    return {1}
+
+
+@task
+def generate():
+    yield 1
 
 
 @task(backend="dummy")

@@ -10,8 +10,9 @@ from datetime import datetime
 from typing import Any
 
 from ...client import Client
-from ...errors import JobFailed
+from ...errors import JobFailed, ResultNotKept
 from ...models import FailedAttempt
+from ...tasks._codec import RESULT_ERROR
 from ._api import base
 from ._jobs import ENQUEUED_AT, RUN_AFTER, Codec, project_time, time_in
 
@@ -31,6 +32,20 @@ NO_EXCEPTION = f"{JobFailed.__module__}.{JobFailed.__qualname__}"
 _TRACEBACK = re.compile(
     r"^(  \+ Exception Group )?Traceback \(most recent call last\):$", re.MULTILINE
 )
+
+
+class TaskResult(base.TaskResult):  # type: ignore[type-arg]
+    """Django's result, for a job that may be done although its return value was not JSON."""
+
+    __slots__ = ()
+
+    @property
+    def return_value(self) -> Any:
+        """The task's return value. Raises ResultNotKept if that could not be stored."""
+        value = super().return_value
+        if isinstance(value, dict) and value.keys() == {RESULT_ERROR}:
+            raise ResultNotKept(f"job {self.id} is done, but {value[RESULT_ERROR]}")
+        return value
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,7 +113,7 @@ def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.Task
         # The producer's clock may be ahead of the server's.
         return project_time(max(time, enqueued_at) if time and enqueued_at else time)
 
-    result: base.TaskResult[..., Any] = base.TaskResult(
+    result: base.TaskResult[..., Any] = TaskResult(
         task=_as_enqueued(task, alias, job),
         id=str(job.job_id),
         status=status,

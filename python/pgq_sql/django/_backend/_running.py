@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import socket
 from contextlib import suppress
@@ -12,9 +13,14 @@ from django.utils import timezone
 
 from ...client import Client
 from ...errors import NotAllowed
+from ...tasks._codec import RESULT_ERROR
 from ...worker import DeadLetter, Retry, RunningJob
+from ...worker._internal import unfit_arguments
 from ...worker._job._held_job import is_suspended
 from ...worker._job._outcomes import members
+from ...worker._job._results import log_dropped_result
+from ...worker._job._settlements import is_success
+from .._ack import without_atomic_ack
 from .._failures import is_final
 from ._api import base
 from ._backport import send
@@ -31,22 +37,22 @@ def run(
     # A receiver's exception is logged, and does not change the outcome of the job.
     send("task_started", type(backend), result, robust=True)
     context = [base.TaskContext(task_result=result)] if task.takes_context else []
-    retries = backend.retry
+    # Unlike `dead_letter_on`, this does not apply to the crash of a child process.
+    job._state.retries = backend.retry
     encode = job._state.convert_result
     assert encode is not None
 
     def encode_for_own_ack(returned: object) -> object:
-        update(result, _return_value=(value := as_json(returned)))
+        update(result, _return_value=(value := _stored_value(job, returned)))
         return encode(value)
 
     job._state.convert_result = encode_for_own_ack
     try:
-        returned = task.call(*context, *result.args, **result.kwargs)
-        retries = False  # a retry for an invalid return value would repeat work that has been done
-        value = as_json(returned)
+        args = (*context, *result.args)
+        _require_fit(task, job, args, result.kwargs)
+        returned = task.call(*args, **result.kwargs)
+        value = _stored_value(job, returned)
     except BaseException as error:
-        # Unlike `dead_letter_on`, this does not apply to the crash of a child process.
-        job._state.retries = retries
         if job._claim.is_acked:
             _finish(result, backend, job, status=Status.SUCCESSFUL)
         elif is_final(error, job):
@@ -62,6 +68,33 @@ def run(
         raise
     _finish(result, backend, job, status=Status.SUCCESSFUL, _return_value=value)
     return value
+
+
+def _require_fit(
+    task: base.Task[..., Any], job: RunningJob, args: tuple[object, ...], kwargs: dict[str, Any]
+) -> None:
+    """Leave the job to a worker of another release if the function cannot take its arguments."""
+    # Another decorator may add or remove arguments, so the function inside it decides nothing.
+    signature = inspect.signature(without_atomic_ack(task.func), follow_wrapped=False)
+    try:
+        signature.bind(*args, **kwargs)
+    except TypeError as error:
+        raise unfit_arguments(job, f"{task.module_path}: {error}") from None
+
+
+def _stored_value(job: RunningJob, returned: object) -> object:
+    """Return a task's return value as JSON, or else the reason why it cannot be stored."""
+    try:
+        return as_json(returned)
+    except Exception as error:
+        if not is_success(returned):  # the task lacks a `raise` or an `await`, or is a generator
+            job._state.retries = False
+            raise
+        # The work is done, so the job must neither fail nor run again.
+        reason = f"the return value is not JSON: {type(error).__name__}: {error}"
+        if not job._claim.is_acked:  # `atomic_ack` has converted the same value
+            log_dropped_result(job, reason)
+        return {RESULT_ERROR: reason}
 
 
 def _running_result(
