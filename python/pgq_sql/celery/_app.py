@@ -75,8 +75,7 @@ class App:
         The options are `name`, `bind`, `base`, `queue` (by default `default`), `expires`,
         `time_limit`, `ignore_result`, `max_retries`, `default_retry_delay`, `autoretry_for`,
         `dont_autoretry_for`, `retry_kwargs`, `retry_backoff`, `retry_backoff_max`, `retry_jitter`,
-        the hooks and the base class's attributes. The adapter adds `record_retry_errors` and
-        `drop_invalid_result`, both False by default.
+        the hooks and the base class's attributes.
 
         `serializer="json"`, `acks_late`, `acks_on_failure_or_timeout`, `reject_on_worker_lost`,
         `track_started` and `typing` are always in effect. Other options raise TypeError.

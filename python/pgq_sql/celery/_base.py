@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import random
 import sys
@@ -16,6 +17,7 @@ from typing import Any, NamedTuple
 import pgq_sql  # its attributes import the worker on first use
 
 from . import _unsupported, exceptions
+from ._copies import CopiedForJobs
 from ._request import JobRun, NextRun, Request, aware, delay_until
 
 log = logging.getLogger("pgq_sql.worker")
@@ -70,34 +72,12 @@ class Options:
     retry_backoff_max: float = 600
     retry_jitter: bool = True
 
-    # Celery does not have these options.
-    record_retry_errors: bool = False
-    """Whether a retry after an exception adds the error to the job's history, as a failure."""
-    drop_invalid_result: bool = False
-    """Whether the job succeeds without its result if that cannot be encoded."""
 
-
-class BaseTask(Options):
+class BaseTask(Options, CopiedForJobs):
     """Runs a function between hooks. It does not use the database."""
 
     MaxRetriesExceededError = exceptions.MaxRetriesExceededError
     _function: Callable[..., Any]
-    _has_warned_of_sharing = False
-
-    def __setattr__(self, name: str, value: object) -> None:
-        job = _job_of(self.request)
-        # A property decides itself where it keeps the value.
-        is_plain = not hasattr(getattr(type(self), name, None), "__set__")
-        if job and job.shares_process and is_plain and not self._has_warned_of_sharing:
-            vars(self)["_has_warned_of_sharing"] = True
-            log.warning(
-                "task %s sets self.%s, but the jobs of this process share the task object;"
-                " if the value belongs to one job, keep it on self.request, or start the worker"
-                " with --processes",
-                self.name,
-                name,
-            )
-        super().__setattr__(name, value)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         return self.run(*args, **kwargs)
@@ -152,9 +132,8 @@ class BaseTask(Options):
     ) -> exceptions.Retry:
         """Run the job again later, and raise `Retry`, or return it without `throw`.
 
-        If no retry is left, this raises `exc`, or else `MaxRetriesExceededError`. With the task's
-        option `record_retry_errors`, the run counts as failed if `exc` is given or the task is
-        handling an exception.
+        If no retry is left, this raises `exc`, or else `MaxRetriesExceededError`. If `exc` is given
+        or the task is handling an exception, the run counts as failed and its error is recorded.
 
         The count and changed arguments are the job's retry state, which a redrive or a restore
         resets. Reading it takes a connection, and arguments above its size limit make the job dead.
@@ -255,6 +234,7 @@ class BaseTask(Options):
             try:
                 self.before_start(request.id, request.args, request.kwargs)
                 value = self(*request.args, **request.kwargs)
+                _require_finished(value)
                 # After a call of `retry`, the value is not the job's result.
                 if keep and request.next_run is None:
                     keep(value)
@@ -289,6 +269,12 @@ class BaseTask(Options):
     def _after_success(self, request: Request, value: object) -> None:
         self.on_success(value, request.id, request.args, request.kwargs)
         self.after_return("SUCCESS", value, request.id, request.args, request.kwargs, None)
+
+
+def _require_finished(value: object) -> None:
+    """Fail a task whose code has not run, as behind a decorator that lacks `await`."""
+    if inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
+        raise TypeError(f"the task returned {type(value).__name__}, whose work has not been done")
 
 
 def _job_of(request: object) -> JobRun | None:

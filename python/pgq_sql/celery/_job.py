@@ -43,14 +43,12 @@ def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
 
     # A child process imports this module, and a reload is recognised by both names.
     handler.__module__, handler.__qualname__ = task.__module__, type(task).__name__
-    typed = tasks.task(
-        task.name,
-        queue=task.queue or "default",
-        dead_letter_on=(Exception, SystemExit),
+    consumer = _RetryingCrashes(
+        handler,
         timeout=timedelta(seconds=task.time_limit) if task.time_limit else None,
-        # A further attempt would repeat a task that has exceeded its limit.
-        max_attempts=1 if task.time_limit else None,
-    )(handler)
-    if not task.time_limit:
-        typed._consumer = _RetryingCrashes(handler, dead_letter_on=typed._consumer.dead_letter_on)
+        # This includes HandlerTimeout, so a task that has exceeded its limit is not repeated.
+        dead_letter_on=(Exception, SystemExit),
+    )
+    typed = tasks.task(task.name, queue=task.queue or "default")(handler)
+    typed._consumer = consumer
     return typed

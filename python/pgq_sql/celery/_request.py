@@ -26,8 +26,6 @@ class JobRun(NamedTuple):
     report: Callable[[str, object], None]
     """Stores the state and the `meta` of `Task.update_state`."""
     has_timed_out: Callable[[], bool]
-    shares_process: bool
-    """Whether other jobs can use the task object at the same time."""
 
 
 @dataclass

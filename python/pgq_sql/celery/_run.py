@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
@@ -23,6 +23,7 @@ from ..worker._internal import (
 )
 from . import _json, _stored
 from ._base import BaseTask, postponements
+from ._copies import own_copies
 from ._request import JobRun, NextRun, Request
 from ._saved import Saved
 from .exceptions import EncodeError, Ignore
@@ -33,19 +34,20 @@ SMALL_RESULT = 1000
 
 def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     """Run the task and its hooks. Return the job's result, or raise what decides its outcome."""
+    with own_copies() if context_of(job).shares_process else nullcontext():
+        return _run(task, job, outcomes)
+
+
+def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     header, saved = _stored.own_part(job.headers), _read_saved(job)
     if _has_expired(job, header.get("expires")):
         raise DeadLetter(_stored.EXPIRED)
 
     request = _request(task, job, saved)
-    job_run = JobRun(
-        report=partial(_report, saved),
-        has_timed_out=lambda: job._state.timed_out,
-        shares_process=context_of(job).shares_process,
-    )
+    job_run = JobRun(report=partial(_report, saved), has_timed_out=lambda: job._state.timed_out)
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
-        job._state.convert_ack_result = partial(_encode_result, task, job, saved)
+        job._state.convert_ack_result = partial(_encode_result, job, saved)
         job._state.convert_framework_result = partial(_encode_for_atomic_ack, job)
     encoded: object = None
 
@@ -57,7 +59,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
             job._state.gave_result = True
         # This precedes the hooks, which may change the value.
         if not ignores_result:
-            encoded = _encode_result(task, job, saved, value)
+            encoded = _encode_result(job, saved, value)
 
     try:
         outcome = task._run_once(request, job_run, keep_result)
@@ -70,6 +72,12 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     except Exception as error:
         outcomes[job.job_id] = error, "FAILURE"
         saved.note_failure(_stored.encode_exception(error))
+        raise
+    except BaseException as error:
+        # The queue's retries must not repeat a task that ends with an exception such as
+        # CancelledError. KeyboardInterrupt is how the worker stops a task in a child process.
+        if not isinstance(error, KeyboardInterrupt):
+            job._state.retries = False
         raise
     if not isinstance(outcome, NextRun):
         return encoded
@@ -130,18 +138,12 @@ def _encode_for_atomic_ack(job: RunningJob, value: object) -> object:
     return plain  # SQL and `client.wait` then read the value itself
 
 
-def _encode_result(task: BaseTask, job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
-    """Return the result to store. An exception from this function fails the task."""
+def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
+    """Return the result to store. No value fails a task that has done its work."""
     try:
         encoded = _json.encode({"result": value})
+        text = json_text(encoded)  # jsonb cannot store every JSON value
     except Exception as error:
-        if not task.drop_invalid_result:
-            raise
-        return _drop_result(job, error)
-    try:
-        text = json_text(encoded)
-    except Exception as error:
-        # jsonb cannot store the value. The worker also drops such results of other handlers.
         return _drop_result(job, error)
     if problem := encoding_problem(text, saved.encoding):
         return _drop_result(job, EncodeError(problem))
@@ -166,7 +168,7 @@ def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> 
         return Snooze(next_run.delay)
 
     text, _, log_text = describe(cause, task.__module__.partition(".")[0])
-    is_recorded = saved.add_retry(values, text if task.record_retry_errors else None)
+    is_recorded = saved.add_retry(values, text)
     log_job(
         logging.WARNING,
         job,

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from inspect import Signature
-from typing import Any
+from typing import Any, Self
 from uuid import UUID, uuid4
 
 from .. import InvalidArgument
@@ -27,14 +27,17 @@ class Task(BaseTask):
     Hooks run before the job is settled. One that follows a run may call `retry` with `throw=False`.
     An exception in a hook, other than `Ignore`, makes the job dead.
 
-    Jobs in threads share this object. The worker warns if a run assigns to `self`, but not if it
-    changes an existing list or other object.
+    In a worker's threads, each job uses a copy of this object, which a later job reuses. A copy has
+    its own attributes, and a shallow copy of each that is a list, dict or set. Other objects from
+    `__init__`, and the attributes of the class, are shared. A task that returns an awaitable or a
+    generator fails.
 
     The payload has each argument under its parameter's name, and a result has the key `result`,
     except a JSON result with `atomic_ack`, so a handle reads its `{"result": 1}` as 1. UUIDs,
     decimals, dates, times and bytes are stored as strings, with their types under `$types`.
-    Django's lazy strings become strings. Other types that JSON lacks raise EncodeError. A typed
-    task of the same name can run a job without `$types`, but ignores `expires` and the retry state.
+    Django's lazy strings become strings. Other types that JSON lacks raise EncodeError, for a
+    result only when it is read. A typed task of the same name can run a job without `$types`, but
+    ignores `expires` and the retry state.
     """
 
     _signature: Signature
@@ -136,6 +139,11 @@ class Task(BaseTask):
         handle = result.AsyncResult(task_id)
         handle._tasks = self._tasks()
         return handle
+
+    def _copy(self) -> Self:
+        twin = super()._copy()
+        twin._registered, twin._direct_request = self._registered, Request()
+        return twin
 
     def _register(self, tasks: typed.Tasks) -> None:
         if tasks not in self._registered:

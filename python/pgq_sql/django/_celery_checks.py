@@ -65,7 +65,7 @@ _HINTS = {
         "Periodic tasks that this scheduler stores, as django-celery-beat does, no longer run."
         " Declare each with tasks.schedule, or create it at run time with client.schedule."
     ),
-    "TIMEZONE": "A cron schedule uses TIME_ZONE unless you pass timezone= to tasks.schedule.",
+    "TIMEZONE": "A cron schedule follows TIME_ZONE unless you pass timezone= to tasks.schedule.",
     "ENABLE_UTC": "An eta or expires without a time zone is in UTC.",
     "IMPORTS": _IMPORTS,
     "INCLUDE": _IMPORTS,
@@ -103,7 +103,11 @@ def messages() -> Iterator[checks.CheckMessage]:
         if replacement:
             if value:
                 yield checks.Warning(text, hint=replacement, id="pgq_sql.W010")
-        elif key == "TIMEZONE" and value == settings.TIME_ZONE:
-            continue
-        elif not _HARMLESS.fullmatch(key) and value not in _HARMLESS_VALUES.get(key, ()):
+        elif not _is_harmless(key, value):
             yield checks.Info(text, hint=_HINTS.get(key, _OTHER_HINT), id="pgq_sql.I003")
+
+
+def _is_harmless(key: str, value: object) -> bool:
+    if key == "TIMEZONE" and str(value) == settings.TIME_ZONE:
+        return True
+    return bool(_HARMLESS.fullmatch(key)) or value in _HARMLESS_VALUES.get(key, ())

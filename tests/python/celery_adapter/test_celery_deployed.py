@@ -21,6 +21,7 @@ from support.commands.forked import start_module
 from support.postgres.servers import wait_until
 
 MODULE = "support.celery.shop"
+CRASHING = ["crash_in_first_retry", "crash_within_time_limit"]
 
 
 @pytest.fixture
@@ -73,8 +74,9 @@ def test_capabilities_of_a_caller(shop, dsn_with):
         assert shop.app.AsyncResult(handle.id).state == "REVOKED"
 
 
-def test_crash_keeps_the_retries_and_their_arguments(shop, database, conn, tmp_path):
-    handle = shop.crash_in_first_retry.delay(10)
+@pytest.mark.parametrize("task", CRASHING)
+def test_crash_keeps_the_retries_and_their_arguments(shop, database, conn, tmp_path, task):
+    handle = getattr(shop, task).delay(10)
     with worker(database, tmp_path) as process:
         process.join(60)
         assert process.exitcode == -signal.SIGKILL
@@ -86,8 +88,9 @@ def test_crash_keeps_the_retries_and_their_arguments(shop, database, conn, tmp_p
     assert runs == [f"retry {n}, page {10 + n}" for n in (0, 1, 1, 2)]
 
 
-def test_a_job_runs_again_after_the_crash_of_a_child_process(shop, database, tmp_path):
-    handle = shop.crash_in_first_retry.delay(10)
+@pytest.mark.parametrize("task", CRASHING)
+def test_a_job_runs_again_after_the_crash_of_a_child_process(shop, database, tmp_path, task):
+    handle = getattr(shop, task).delay(10)
     with worker(database, tmp_path, "--processes", "1"), pytest.raises(OSError, match="down"):
         handle.get(60)
     runs = (tmp_path / "runs").read_text().splitlines()

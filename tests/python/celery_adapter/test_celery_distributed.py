@@ -1,7 +1,6 @@
 """Celery's tasks behind a router and in child processes."""
 
 import importlib
-import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -80,7 +79,7 @@ def test_retry_and_progress_through_a_router(routed, cluster):
         with TestClient(create_app(cluster.dsn, auth=lambda _: True)) as web:
             assert "<dt>Retries</dt><dd>1</dd>" in web.get(f"/jobs/{job_id}").text
     routed.tasks.worker(["reports"], find_shard=True).run(until_idle=True)
-    assert (fetched.get(30), reported.get(30)) == (2, os.getpid())
+    assert (fetched.get(30), reported.get(30)) == (2, "acme")
     assert running.result().retried == 1
 
 
@@ -90,7 +89,7 @@ def test_handles_without_the_tasks_through_a_router(routed, cluster):
     waiting = [routed.fetch.delay(1), routed.report.delay("other")]
     with Client(cluster.dsn) as client:
         app = App(Tasks(client))
-        assert app.AsyncResult(done.id).get(30) == os.getpid()
+        assert app.AsyncResult(done.id).get(30) == "acme"
         assert app.AsyncResult("unknown").state == "PENDING"
         for handle in waiting:
             app.AsyncResult(handle.id).revoke()
@@ -104,13 +103,3 @@ def test_retry_and_progress_in_a_child_process(local):
     assert handle.get(30) == 2
     report = running.result()
     assert (report.retried, report.released) == (1, 0)
-
-
-@pytest.mark.parametrize(
-    ("options", "warns"), [({"processes": 1}, False), ({"concurrency": 2}, True)]
-)
-def test_only_jobs_that_share_a_process_warn_about_self(local, caplog, capfd, options, warns):
-    handle = local.report.delay("acme")
-    local.tasks.worker(**options).run(until_idle=True)
-    assert (handle.get(30) == os.getpid()) == warns
-    assert ("sets self.customer" in caplog.text + capfd.readouterr().err) == warns

@@ -109,7 +109,7 @@ def test_a_release_before_a_blocked_save_is_logged(client, conn, caplog):
 
     tasks = Tasks(client, middleware=[releasing])
 
-    @App(tasks).task(bind=True, queue="q", record_retry_errors=True)
+    @App(tasks).task(bind=True, queue="q")
     def fetch(self):
         self.retry(exc=OSError())
 
@@ -152,7 +152,7 @@ def test_settings_of_the_connection(client, database, setting):
     with Client(make_conninfo(database, options=f"-c {setting}")) as own:
         tasks = Tasks(own)
 
-        @App(tasks).task(bind=True, queue="q", max_retries=2, record_retry_errors=True)
+        @App(tasks).task(bind=True, queue="q", max_retries=2)
         def fetch(self, values):
             runs.append((self.request.retries, values))
             self.retry(args=[values + more], exc=OSError("日"), countdown=0)

@@ -4,6 +4,7 @@ import copy
 import json
 import logging
 import threading
+from asyncio import CancelledError
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import timedelta
@@ -64,34 +65,11 @@ def warnings_in(caplog):
     return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
 
 
-class Recorded(Task):
-    record_retry_errors = True
-
-
-class TestRetriesByDefault:
-    """The manual of 0.6 describes these results."""
-
-    def test_a_retry_is_not_a_failure(self, app, tasks, client, conn, caplog):
-        @app.task(autoretry_for=(OSError,))
-        def sync():
-            raise OSError("down")
-
-        handle = sync.delay()
-        report = tasks.worker().run(until_idle=True)
-
-        job = job_of(client, handle)
-        assert (handle.state, repr(handle.result)) == ("RETRY", "OSError('down')")
-        assert (job.attempt, job.last_error, client.get_job_errors(job.job_id)) == (0, None, [])
-        assert (report.retried, report.released, retrying(client)) == (0, 1, [])
-        metrics = next(one for one in client.queue_metrics() if one.queue == "default")
-        assert metrics.retrying == 0
-        assert not conn.execute("select sum(retried) from pgq_sql.queue_minute").fetchone()[0]
-        assert ["OSError: down" in text for text in warnings_in(caplog)] == [True]
-
-    def test_a_shared_task_can_record_its_errors(self, tasks, client):
+class TestRetries:
+    def test_a_shared_task_records_its_errors(self, tasks, client):
         App(tasks)
 
-        @shared_task(bind=True, record_retry_errors=True)
+        @shared_task(bind=True)
         def sync(self):
             return self.retry(exc=OSError("down"), throw=False)
 
@@ -107,11 +85,27 @@ class TestRetriesByDefault:
             "WARNING"
         ]
 
+    @pytest.mark.parametrize(
+        ("error", "runs"), [(OSError, 4), (KeyError, 1), (SystemExit, 1), (CancelledError, 1)]
+    )
+    def test_the_queues_defaults_add_no_runs(self, app, tasks, client, error, runs):
+        client.create_queue("plain", retry_delay=timedelta(0))
+        seen = []
 
-class TestRetries:
-    @pytest.fixture
-    def app(self, tasks):
-        return App(tasks, task_cls=Recorded)
+        @app.task(queue="plain", autoretry_for=(OSError,), default_retry_delay=0)
+        def sync():
+            seen.append(1)
+            raise error
+
+        handle = sync.delay()
+        tasks.worker().run(until_idle=True)
+        assert (len(seen), handle.state) == (runs, "FAILURE")
+
+    @pytest.mark.parametrize("option", ["record_retry_errors", "drop_invalid_result"])
+    def test_an_option_cannot_be_turned_off(self, app, option):
+        assert app.task(lambda: 1, name="on", **{option: True})() == 1
+        with pytest.raises(TypeError, match="always in effect"):
+            app.task(lambda: 1, name="off", **{option: False})
 
     def test_an_outage_is_visible(self, app, tasks, client, conn):
         @app.task(bind=True, autoretry_for=(OSError,), max_retries=50, default_retry_delay=0)
@@ -243,33 +237,25 @@ class TestRetries:
 
 
 class TestResults:
-    def test_an_unsupported_type_fails_the_task(self, app, tasks, client):
-        """The manual of 0.6 says that other types raise EncodeError."""
-        hooks = []
-        task = app.task(
-            lambda: object(),
-            name="report",
-            on_success=lambda *_: hooks.append("success"),
-            on_failure=lambda *_: hooks.append("failure"),
-        )
-        handle = task.delay()
+    @pytest.mark.parametrize("ignore_result", [False, True])
+    def test_a_task_whose_code_has_not_run_fails(self, app, tasks, client, ignore_result):
+        def send():
+            yield
+
+        handle = app.task(lambda: send(), name="send", ignore_result=ignore_result).delay()
         drain(client, tasks)
-        assert (handle.state, hooks) == ("FAILURE", ["failure"])
-        assert client.count_matching({"state": "dead"}) == 1
-        with pytest.raises(celery.EncodeError):
-            handle.get(60)
+        assert (handle.state, type(handle.result)) == ("FAILURE", TypeError)
 
     @pytest.mark.parametrize(
-        ("value", "drop"),
-        [(object(), True), ("x" * 1_500_000, False), ({"\0": 1}, False), (10**5000, True)],
-        ids=["type", "size", "key", "number"],
+        "value",
+        [object(), OSError("returned"), "x" * 1_500_000, {"\0": 1}, 10**5000],
+        ids=["type", "exception", "size", "key", "number"],
     )
-    def test_a_result_that_cannot_be_stored(self, app, tasks, caplog, value, drop):
+    def test_a_result_that_cannot_be_stored(self, app, tasks, caplog, value):
         hooks = []
         task = app.task(
             lambda: value,
             name="report",
-            drop_invalid_result=drop,
             on_success=lambda *_: hooks.append("success"),
             on_failure=lambda *_: hooks.append("failure"),
         )
@@ -371,7 +357,7 @@ class TestHooks:
             if self.request.retries < 2:
                 self.retry(countdown=0, throw=False)
 
-        @app.task(bind=True, base=type("Persistent", (Recorded,), {hook: retry_twice}))
+        @app.task(bind=True, base=type("Persistent", (Task,), {hook: retry_twice}))
         def deliver(self):
             runs.append(self.request.retries)
             if hook == "on_failure" and self.request.retries < 2:
@@ -389,7 +375,7 @@ class TestHooks:
         def postpone(self, *_):
             self.retry(countdown=500, throw=False)
 
-        @app.task(bind=True, base=Recorded, on_retry=postpone)
+        @app.task(bind=True, on_retry=postpone)
         def page(self, number):
             return number or self.retry(args=[2], exc=OSError("down"), countdown=0)
 
@@ -442,20 +428,6 @@ class TestHooks:
             assert isinstance(handle.get(60, propagate=False), JobFailed)
         assert hooks == []
 
-    @pytest.mark.parametrize(("concurrency", "warnings"), [(1, 0), (4, 1)])
-    def test_data_on_self(self, app, tasks, caplog, concurrency, warnings):
-        @app.task(bind=True)
-        def bill(self, customer):
-            self.request.customer = customer
-            self.customer = customer
-
-        bill(0)
-        for customer in range(4):
-            bill.delay(customer)
-        tasks.worker(concurrency=concurrency).run(until_idle=True)
-        found = [text for text in warnings_in(caplog) if "self.customer" in text]
-        assert ["--processes" in text for text in found] == [True] * warnings
-
 
 class TestUpdateState:
     @pytest.mark.parametrize("checkpoint", [None, 8])
@@ -502,7 +474,7 @@ class TestUpdateState:
     def test_it_belongs_to_one_run_and_does_not_end_a_failure(self, app, tasks, client):
         states = []
 
-        @app.task(bind=True, base=Recorded, default_retry_delay=0)
+        @app.task(bind=True, default_retry_delay=0)
         def export(self):
             states.append(self.AsyncResult(self.request.id).state)
             self.update_state(state="PROGRESS")

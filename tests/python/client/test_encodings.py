@@ -224,7 +224,7 @@ def test_mapping_matches_the_server(conn, charset):
 def test_a_celery_retry_keeps_its_arguments_and_escapes_its_error(client, encoding):
     tasks, received = Tasks(client), []
 
-    @App(tasks).task(bind=True, queue="celery", max_retries=1, record_retry_errors=True)
+    @App(tasks).task(bind=True, queue="celery", max_retries=1)
     def fetch(self, text):
         received.append(text)
         self.update_state(state="PROGRESS", meta="😀")

@@ -162,12 +162,12 @@ def test_settings_are_named_if_only_the_views_import_the_adapter(tmp_path, datab
 
 
 @pytest.mark.parametrize(("zone", "is_reported"), [("Europe/Berlin", False), ("UTC", True)])
-def test_celerys_zone_is_named_if_it_is_not_djangos(tmp_path, database, zone, is_reported):
+def test_check_names_a_zone_other_than_djangos(tmp_path, database, zone, is_reported):
     project = Project(tmp_path, database)
     project.write("shop/tasks.py", TASKS)
     write_settings(project, {"TIME_ZONE": "Europe/Berlin", "CELERY_TIMEZONE": zone})
 
-    assert [name for _, name, _ in reported(project)] == ["CELERY_TIMEZONE"] * is_reported
+    assert [one[:2] for one in reported(project)] == [("I003", "CELERY_TIMEZONE")] * is_reported
 
 
 ADMIN_SETTINGS = """

@@ -1,6 +1,5 @@
 """An application whose tasks are in two queues. It uses the file `proceed` in its directory."""
 
-import os
 from pathlib import Path
 
 from pgq_sql import Client
@@ -12,7 +11,7 @@ tasks = Tasks(Client())
 app = App(tasks)
 
 
-@app.task(bind=True, queue="pages", record_retry_errors=True)
+@app.task(bind=True, queue="pages")
 def fetch(self, page):
     if not self.request.retries:
         raise self.retry(args=[page + 1], countdown=0, exc=OSError("down"))
@@ -21,7 +20,6 @@ def fetch(self, page):
     return page
 
 
-@app.task(bind=True, queue="reports")
-def report(self, customer):
-    self.customer = customer
-    return os.getpid()
+@app.task(queue="reports")
+def report(customer):
+    return customer

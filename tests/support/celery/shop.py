@@ -47,3 +47,12 @@ def crash_in_first_retry(self, page):
     if self.request.retries == 1 and current_job().attempt == 1:
         os.kill(os.getpid(), signal.SIGKILL)
     raise self.retry(args=[page + 1], countdown=0, exc=OSError("down"))
+
+
+crash_within_time_limit = app.task(
+    crash_in_first_retry.__wrapped__.__func__,
+    name="limited",
+    bind=True,
+    max_retries=2,
+    time_limit=600,
+)

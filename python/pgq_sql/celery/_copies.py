@@ -1,0 +1,108 @@
+"""Gives each job that runs in a thread its own task objects, as Celery's processes do.
+
+A copy serves one job at a time and is then reused, so that a connection or a model that a task
+caches on `self` is not created again for every job.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import Context, ContextVar
+from types import MethodType
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
+
+_CONTAINERS = list, dict, set, deque, defaultdict, OrderedDict, Counter
+"""The types of the attributes that are copied too, because a job may fill them in place."""
+
+
+class _InUse(NamedTuple):
+    task: CopiedForJobs
+    returns_to: list[CopiedForJobs]
+
+
+_in_use: ContextVar[dict[int, _InUse] | None] = ContextVar(__name__, default=None)
+"""The copies that the current job uses, by the identity of their originals."""
+
+
+@contextmanager
+def own_copies() -> Iterator[None]:
+    """Within this block, each task stands for a copy that no other job uses."""
+    in_use: dict[int, _InUse] = {}
+    token = _in_use.set(in_use)
+    try:
+        yield
+    finally:
+        _in_use.reset(token)
+        while in_use:
+            _, (task, idle) = in_use.popitem()
+            idle.append(task)
+
+
+class CopiedForJobs:
+    """Forwards a job's use of the object to a copy. A job may name a task without using `self`."""
+
+    _idle: list[CopiedForJobs] | None
+    """The copies that no job uses. None in a copy."""
+
+    def __new__(cls, *_args: object, **_kwargs: object) -> Self:
+        task = super().__new__(cls)
+        object.__setattr__(task, "_idle", [])
+        if (in_use := _in_use.get()) is not None:
+            # A job that imports a module of tasks must set up the originals.
+            in_use[id(task)] = _InUse(task, [])
+        return task
+
+    def _copy(self) -> Self:
+        """Return a copy of the original, without calling `__init__` again."""
+        # copy.copy would call the application's own `__getattr__` on the empty object.
+        twin = object.__new__(type(self))
+        state: Any = object.__getstate__(self)
+        values, slots = state if isinstance(state, tuple) else (state, {})
+        for name, value in {**values, **slots, "_idle": None}.items():
+            own = value.copy() if type(value) in _CONTAINERS else value
+            if type(value) is MethodType and value.__self__ is self:
+                # A thread that the task starts finds the copy only through `self`.
+                own = MethodType(value.__func__, twin)
+            if name in slots:
+                object.__setattr__(twin, name, own)
+            else:
+                vars(twin)[name] = own
+        return twin
+
+    if not TYPE_CHECKING:
+
+        def __getattribute__(self, name):
+            return object.__getattribute__(_for_this_job(self), name)
+
+        def __setattr__(self, name, value):
+            object.__setattr__(task := _for_this_job(self), name, value)
+            _drop_copies(task)
+
+        def __delattr__(self, name):
+            object.__delattr__(task := _for_this_job(self), name)
+            _drop_copies(task)
+
+
+def _idle_copies(task: CopiedForJobs) -> Any:
+    return object.__getattribute__(task, "_idle")
+
+
+def _for_this_job(task: CopiedForJobs) -> CopiedForJobs:
+    if (in_use := _in_use.get()) is None or (idle := _idle_copies(task)) is None:
+        return task
+    if id(task) not in in_use:
+        try:
+            twin = idle.pop()
+        except IndexError:
+            # In the job's context, reading the original would lead here again.
+            twin = Context().run(type(task)._copy, task)
+        in_use[id(task)] = _InUse(twin, idle)
+    return in_use[id(task)].task
+
+
+def _drop_copies(task: CopiedForJobs) -> None:
+    """Let later jobs see a change of an original. Copies in use return to the discarded list."""
+    if _idle_copies(task) is not None:
+        object.__setattr__(task, "_idle", [])
