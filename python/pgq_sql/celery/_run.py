@@ -42,6 +42,8 @@ def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     header, saved = _stored.own_part(job.headers), _read_saved(job)
     if _has_expired(job, header.get("expires")):
         raise DeadLetter(_stored.EXPIRED)
+    if saved.is_revoked:
+        raise DeadLetter(_stored.REVOKED)
 
     request = _request(task, job, saved)
     job_run = JobRun(report=partial(_report, saved), has_timed_out=lambda: job._state.timed_out)

@@ -31,6 +31,10 @@ IGNORED = {"ignored": True}
 """The stored result of a task that has raised `Ignore`."""
 EXPIRED = "the task has expired"
 """The error of a job that did not start before `expires`."""
+REVOKE_SIGNAL = "pgq_sql.celery.revoke"
+"""The signal that `revoke` sends to a running job, so that its retry does not start."""
+REVOKED = "the task was revoked before its retry"
+"""The error of such a job."""
 
 Outcomes = dict[int, tuple[object, str]]
 """The result or exception and the state of each job that has ended, by job id."""

@@ -120,7 +120,6 @@ def test_retries_and_attempts_are_separate(app, tasks, client):
     handle = app.task(retry_twice, bind=True).delay()
     (job,) = client.claim("default", "other")
     assert handle.state == "STARTED"
-    handle.revoke()
     client.retry(job.job_id, job.token, delay=timedelta(0))
     drain(client, tasks)
     assert (handle.state, repr(handle.result)) == ("RETRY", "OSError('down')")

@@ -206,6 +206,21 @@ class TestRetries:
         assert runs == [(0, 0), (2, 7)]
         assert client.get_retry_state(job_id).retries == 3
 
+    def test_a_job_that_is_revoked_during_a_run_is_not_retried(self, app, tasks):
+        runs = []
+
+        @app.task(bind=True)
+        def poll(self):
+            runs.append(self.request.retries)
+            self.AsyncResult(self.request.id).revoke()
+            self.retry(countdown=0)
+
+        handle = poll.delay()
+        tasks.worker().run(until_idle=True)
+        assert (runs, handle.state) == ([0], "REVOKED")
+        with pytest.raises(celery.TaskRevokedError):
+            handle.get(60)
+
     def test_a_restored_job_starts_afresh(self, app, tasks, client):
         runs = []
 
