@@ -78,6 +78,9 @@ class BaseTask(Options, CopiedForJobs):
 
     MaxRetriesExceededError = exceptions.MaxRetriesExceededError
     _function: Callable[..., Any]
+    _signature: inspect.Signature
+    _inner_signature: inspect.Signature | None
+    """The signature of the function behind a decorator that hides it."""
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         return self.run(*args, **kwargs)
@@ -211,6 +214,17 @@ class BaseTask(Options, CopiedForJobs):
     @cached_property
     def _direct_request(self) -> Request:
         return Request()
+
+    def _misfit(self, args: Sequence[Any], kwargs: Mapping[str, Any], inner: bool) -> str | None:
+        """Return why a call does not fit the task, or with `inner` its undecorated function."""
+        try:
+            self._signature.bind(*args, **kwargs)
+            if inner and self._inner_signature:
+                # The decorator may supply the missing arguments.
+                self._inner_signature.bind_partial(*args, **kwargs)
+        except TypeError as error:
+            return str(error)
+        return None
 
     def _backoff(self) -> float:
         doubled = max(int(self.retry_backoff), 1) << self.request.retries

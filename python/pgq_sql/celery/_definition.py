@@ -54,9 +54,11 @@ def define(
     )
     # A decorator may supply arguments, so only its own signature can reject a call.
     task._signature = _signature(task._function, follow_wrapped=False)
+    inner = _signature(task._function)
+    task._inner_signature = inner if hasattr(function, "__wrapped__") else None
     task._positional = [
         one.name
-        for one in _signature(task._function).parameters.values()
+        for one in inner.parameters.values()
         if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD)
     ]
     return task

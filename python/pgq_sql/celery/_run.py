@@ -20,6 +20,7 @@ from ..worker._internal import (
     from_handler,
     json_text,
     log_job,
+    unfit_arguments,
 )
 from . import _json, _stored
 from ._base import BaseTask, postponements
@@ -46,6 +47,9 @@ def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         raise DeadLetter(_stored.REVOKED)
 
     request = _request(task, job, saved)
+    fits_inner = header.get("fits_inner", False) and "call" not in saved.values
+    if misfit := task._misfit(request.args, request.kwargs, inner=fits_inner):
+        raise unfit_arguments(job, f"the arguments do not fit task {task.name}: {misfit}")
     job_run = JobRun(report=partial(_report, saved), has_timed_out=lambda: job._state.timed_out)
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:

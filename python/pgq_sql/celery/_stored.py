@@ -1,7 +1,8 @@
 """How a job stores a call, its retries and its exception.
 
 The payload has the arguments by name, as that of a typed task does. The header `celery` has the
-id, the expiry and the names of the arguments that were passed by position.
+id, the expiry and the names of the arguments that were passed by position. Its `fits_inner` says
+that the producer's function, behind its decorator, had a parameter for each argument.
 
 The saved values are what one run leaves for the next run and for `AsyncResult`:
 

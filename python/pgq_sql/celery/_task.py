@@ -6,7 +6,6 @@ import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
-from inspect import Signature
 from typing import Any, Self
 from uuid import UUID, uuid4
 
@@ -40,7 +39,6 @@ class Task(BaseTask):
     ignores `expires` and the retry state.
     """
 
-    _signature: Signature
     _positional: list[str]
     _registered: dict[typed.Tasks, typed.Task[..., Any, Any]]
     _definition: dict[str, Any]
@@ -186,11 +184,14 @@ class Task(BaseTask):
 
         payload, positional = _stored.encode_call(self._positional, args, kwargs)
         expires = self.expires if expires is None else expires
+        # A decorator may consume arguments, so a worker checks only a call that has fitted here.
+        fits_inner = self._inner_signature and not self._misfit(args, kwargs, inner=True)
         own = {
             "id": task_id,
             "positional": positional or None,
             "expires": expires if isinstance(expires, int | float | None) else str(aware(expires)),
             "ignore_result": ignore_result,
+            "fits_inner": fits_inner or None,
         }
         own = {key: one for key, one in own.items() if one is not None}
         task = self._registered[tasks]

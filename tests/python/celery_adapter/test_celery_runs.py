@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import timedelta
 from decimal import Decimal
+from functools import wraps
 from itertools import pairwise
 from statistics import median
 from types import SimpleNamespace
@@ -313,6 +314,58 @@ class TestResults:
         handle = report.delay(0)
         tasks.worker().run(until_idle=True)
         assert isinstance(handle.result, ResultNotKept)
+
+
+def decorated(function):
+    @wraps(function)
+    def call(*args, **kwargs):
+        kwargs.pop("for_the_decorator", None)
+        return function(*args, **kwargs)
+
+    return call
+
+
+@pytest.mark.parametrize("decorate", [lambda function: function, decorated], ids=["plain", "wraps"])
+class TestRollout:
+    @pytest.fixture
+    def hooks(self):
+        return []
+
+    @pytest.fixture
+    def old(self, client, hooks, decorate):
+        old = Tasks(client)
+        App(old).task(
+            decorate(lambda order: order),
+            name="refund",
+            autoretry_for=(Exception,),
+            **dict.fromkeys(["before_start", "on_failure"], lambda *_: hooks.append(1)),
+        )
+        return old
+
+    @pytest.fixture
+    def handle(self, app, decorate):
+        refund = app.task(decorate(lambda order, dry_run=False: [order, dry_run]), name="refund")
+        return refund.delay(7, dry_run=True)
+
+    def test_an_old_worker_leaves_a_new_argument(self, old, tasks, client, handle, hooks):
+        worker = old.worker()
+        with running(worker):
+            wait_until(lambda: job_of(client, handle).last_error, 60)
+        job = job_of(client, handle)
+        assert "unexpected keyword argument 'dry_run'" in job.last_error
+        assert (job.attempt, handle.state, hooks) == (0, "PENDING", [])
+        drain(client, tasks, with_scheduled=True)
+        assert handle.get(60) == [7, True]
+
+    def test_a_test_fails_at_once(self, old, client, handle):
+        drain(client, old)
+        with pytest.raises(JobFailed, match="dry_run"):
+            handle.get(60)
+
+
+def test_a_decorator_may_consume_an_argument(app):
+    with eager():
+        assert app.task(decorated(lambda: 1), name="a").delay(for_the_decorator=1).get() == 1
 
 
 class TestHandlesOfOtherQueues:

@@ -21,7 +21,7 @@ from support.integrations.task_versions import (
 
 # An outcome is one of these, or the task's result. A dict has the outcome for each kind of task.
 DEAD, RETRYING, POSTPONED, UNCLAIMED = "dead", "retrying", "postponed", "unclaimed"
-MISMATCH = {"typed": DEAD, "django": POSTPONED, "celery": DEAD}
+MISMATCH = {"typed": POSTPONED, "django": POSTPONED, "celery": POSTPONED}
 
 
 def typed(outcome, *, others):
