@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from typing import Any
 
-from ..errors import InvalidState
+from .. import InvalidState
 from ..tasks import Task, TaskJob, Tasks
 
 _APP = "pgq_sql.django"
