@@ -45,7 +45,7 @@ class PgqBackend(ConfiguredBackend):
     `task_started` is sent for each attempt and after each wait. `task_finished` is sent before the
     final outcome is stored, but not after a cancellation, expiry, crash or interruption. An
     exception after `atomic_ack` has committed counts as a success. So does a return value that is
-    not JSON, but `return_value` then raises ResultNotKept.
+    too large or not JSON, but `return_value` then raises ResultNotKept.
 
     Each coroutine has its own event loop, and is not cancelled if its lease is lost.
     """
@@ -86,10 +86,9 @@ class PgqBackend(ConfiguredBackend):
         """Return the current state of a job, whose task this process must have imported.
 
         Requires the `observer` capability. The status is READY during a wait. `return_value` is
-        None if the task acked in a `with` block, or if the value was too large. In `errors`, an
-        expired lease or a cancellation has the class JobFailed. `enqueued_at` comes from the
-        producer's clock. For a retried attempt, `started_at` and `last_attempted_at` give the time
-        of its failure.
+        None if the task acked in a `with` block. In `errors`, an expired lease or a cancellation
+        has the class JobFailed. `enqueued_at` comes from the producer's clock. For a retried
+        attempt, `started_at` and `last_attempted_at` give the time of its failure.
         """
         valid = re.fullmatch(r"[0-9]{1,19}", str(result_id)) and int(result_id) <= _MAX_ID
         if not (valid and (job := _results.read(tasks._clients.sync, int(result_id)))):

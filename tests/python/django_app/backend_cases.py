@@ -226,6 +226,20 @@ def test_a_return_value_that_is_not_json_leaves_the_job_done(alias, name, caplog
     assert "result dropped: the return value is not JSON" in caplog.text
 
 
+@pytest.mark.parametrize("name", ["repeat", "ack_repeated"])
+def test_a_return_value_that_is_too_large_is_not_read_as_none(name):
+    client.alter_queue("default", max_payload=1024)
+    large = finished(getattr(shop, name).enqueue(2000))
+    assert (large.status, large.attempts) == ("SUCCESSFUL", 1)
+    with pytest.raises(ResultNotKept, match="max_payload"):
+        _ = large.return_value
+    assert finished(getattr(shop, name).enqueue(0)).return_value is None
+
+
+def test_a_task_that_acks_in_a_block_returns_none():
+    assert finished(shop.ack_in_a_block.enqueue()).return_value is None
+
+
 def test_a_generator_has_not_done_its_work():
     result = finished(shop.generate.using(backend="retrying").enqueue())
     assert (result.status, result.attempts) == ("FAILED", 1)

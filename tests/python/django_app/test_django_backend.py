@@ -58,6 +58,23 @@ def ack_a_set():
 
 
 @task
+def repeat(times):
+    return "x" * times or None
+
+
+@task
+@atomic_ack
+def ack_repeated(times):
+    return "x" * times or None
+
+
+@task
+def ack_in_a_block():
+    with atomic_ack():
+        pass
+
+
+@task
 def generate():
     yield 1
 

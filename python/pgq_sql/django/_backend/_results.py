@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from datetime import datetime
 from typing import Any
 
@@ -29,13 +29,15 @@ STATUSES = {
 NO_EXCEPTION = f"{JobFailed.__module__}.{JobFailed.__qualname__}"
 """The class that is reported for a failure without an exception, such as an expired lease."""
 
+_NO_RESULT = {RESULT_ERROR: "stored no result, which may have exceeded the queue's max_payload"}
+
 _TRACEBACK = re.compile(
     r"^(  \+ Exception Group )?Traceback \(most recent call last\):$", re.MULTILINE
 )
 
 
 class TaskResult(base.TaskResult):  # type: ignore[type-arg]
-    """Django's result, for a job that may be done although its return value was not JSON."""
+    """Django's result, for a job that may be done although it has stored no return value."""
 
     __slots__ = ()
 
@@ -79,7 +81,8 @@ def read(client: Client, job_id: int) -> Snapshot | None:
     if job := client.get_job(job_id):
         errors = client.get_job_errors(job_id) if job.last_error is not None else ()
         started_at = client.get_started_at(job_id) if job.attempt else None
-        return snapshot_of(job, errors=errors, started_at=started_at)
+        found = snapshot_of(job, errors=errors, started_at=started_at)
+        return replace(found, result=_NO_RESULT) if _lacks_result(client, found) else found
     ended = client.get_result(job_id)
     if not (ended and ended.letter_id and (letter := client.get_job(ended.letter_id))):
         return None
@@ -95,6 +98,14 @@ def read(client: Client, job_id: int) -> Snapshot | None:
             key: letter.payload[key] for key in ("queue", "headers", "payload", "attempt", "reason")
         },
     )
+
+
+def _lacks_result(client: Client, job: Snapshot) -> bool:
+    if job.state != "done" or job.result is not None:
+        return False
+    # A task that returns None stores JSON null, which only this call tells from no result.
+    ended = client.get_result(job.job_id)
+    return not (ended and ended.kept)
 
 
 def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.TaskResult[..., Any]:

@@ -11,6 +11,7 @@ from typing import Any
 
 from django.utils import timezone
 
+from ..._db._statements import JsonText
 from ...client import Client
 from ...errors import NotAllowed
 from ...tasks._codec import RESULT_ERROR
@@ -47,6 +48,8 @@ def run(
         return encode(value)
 
     job._state.convert_result = encode_for_own_ack
+    # After an ack in a `with` block, the job must not look as if its result had been dropped.
+    job._state.transaction_result = JsonText("null")
     try:
         args = (*context, *result.args)
         _require_fit(task, job, args, result.kwargs)
