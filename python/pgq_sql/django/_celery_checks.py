@@ -18,10 +18,19 @@ from ._registry import tasks
 
 _ADAPTER = "pgq_sql.celery"
 
+# The endings of the settings that are an error, because periodic tasks would silently stop.
+_SCHEDULES = {
+    "BEAT_SCHEDULE": "Replace each entry with tasks.schedule(task.prepare(...), cron=...).",
+    "BEAT_SCHEDULER": (
+        "Periodic tasks that this scheduler stores, as django-celery-beat does, no longer run."
+        " Declare each with tasks.schedule, or create it at run time with client.schedule."
+    ),
+}
+_AFTER_SCHEDULES = "Then remove the setting. If Celery's beat still uses it, silence this check."
+
 # The endings of the settings that get a warning, which Celery's older and newer names share.
 # A further entry would fail deployments that pass now, so add it to _HINTS instead.
 _REPLACEMENTS = {
-    "BEAT_SCHEDULE": "Replace each entry with tasks.schedule(task.prepare(...), cron=...).",
     "_ROUTES": "Give each task its queue=.",
     "_DEFAULT_QUEUE": "Give each task its queue=.",
     "_TIME_LIMIT": "Give each task its time_limit=.",
@@ -61,10 +70,6 @@ _IMPORTS = 'Import these modules in the tasks.py of an app, or list all in PGQ["
 _PROPAGATES = "Use pgq_sql.testing.eager(reraise=True)."
 _RERUNS = "A job runs again after a crash or a shutdown that interrupts it. Make tasks idempotent."
 _HINTS = {
-    "BEAT_SCHEDULER": (
-        "Periodic tasks that this scheduler stores, as django-celery-beat does, no longer run."
-        " Declare each with tasks.schedule, or create it at run time with client.schedule."
-    ),
     "TIMEZONE": "A cron schedule follows TIME_ZONE unless you pass timezone= to tasks.schedule.",
     "ENABLE_UTC": "An eta or expires without a time zone is in UTC.",
     "IMPORTS": _IMPORTS,
@@ -98,13 +103,20 @@ def messages() -> Iterator[checks.CheckMessage]:
         return
     for name in names:
         text, value = f"{_ADAPTER} ignores {name}", getattr(settings, name)
-        replacement = next((hint for end, hint in _REPLACEMENTS.items() if name.endswith(end)), "")
         key = _PREFIX.sub("", name)
-        if replacement:
+        if replacement := _hint_for(name, _SCHEDULES):
+            if value:
+                hint = f"{replacement} {_AFTER_SCHEDULES}"
+                yield checks.Error(text, hint=hint, id="pgq_sql.E005")
+        elif replacement := _hint_for(name, _REPLACEMENTS):
             if value:
                 yield checks.Warning(text, hint=replacement, id="pgq_sql.W010")
         elif not _is_harmless(key, value):
             yield checks.Info(text, hint=_HINTS.get(key, _OTHER_HINT), id="pgq_sql.I003")
+
+
+def _hint_for(name: str, hints: dict[str, str]) -> str | None:
+    return next((hint for ending, hint in hints.items() if name.endswith(ending)), None)
 
 
 def _is_harmless(key: str, value: object) -> bool:

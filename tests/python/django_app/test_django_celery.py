@@ -81,17 +81,23 @@ def test_djangos_runner(tmp_path, server, database):
     assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr
 
 
-def test_check_names_the_ignored_settings_once_the_adapter_is_used(tmp_path, database):
+def test_no_worker_starts_without_the_periodic_tasks_of_beat(tmp_path, database):
     project = Project(tmp_path, database)
-    project.write("settings.py", "CELERY_BEAT_SCHEDULE = {'daily': {}}; CELERY_TASK_ROUTES = {}")
-    assert "W010" not in project.manage("check").stderr
+    beat = {"CELERYBEAT_SCHEDULER": "secret", "CELERY_BEAT_SCHEDULE": {"secret": {}}}
+    write_settings(project, beat | {"CELERY_BEAT_SCHEDULER": None, "CELERY_TASK_ROUTES": {}})
+    assert reported(project) == []
 
     project.write("shop/tasks.py", TASKS)
-    report = project.manage("check").stderr
-
-    assert "ignores CELERY_BEAT_SCHEDULE" in report
+    project.manage("migrate")
+    report = project.manage("pgq", "worker", "--until-idle", status=1).stderr
+    assert re.findall(r"\(pgq_sql.(\w+)\) pgq_sql.celery ignores (\w+)", report) == [
+        ("E005", name) for name in beat
+    ]
     assert "tasks.schedule" in report
-    assert "CELERY_TASK_ROUTES" not in report
+    assert "secret" not in report
+
+    write_settings(project, beat | {"SILENCED_SYSTEM_CHECKS": ["pgq_sql.E005"]})
+    project.manage("pgq", "worker", "--until-idle")
 
 
 def reported(project, *arguments):
@@ -107,8 +113,6 @@ def write_settings(project, values):
 
 def test_further_settings_are_named_without_failing_a_deployment(tmp_path, database):
     ignored = {
-        "CELERY_BEAT_SCHEDULER": ("secret", "client.schedule"),
-        "CELERYBEAT_SCHEDULER": ("secret", "client.schedule"),
         "CELERY_TIMEZONE": ("Europe/Berlin", "timezone="),
         "CELERY_ENABLE_UTC": (False, "eta"),
         "CELERY_IMPORTS": (["secret"], "TASK_MODULES"),
