@@ -60,8 +60,9 @@ class CopiedForJobs:
         twin = object.__new__(type(self))
         state: Any = object.__getstate__(self)
         values, slots = state if isinstance(state, tuple) else (state, {})
+        copies: dict[int, Any] = {}
         for name, value in {**values, **slots, "_idle": None}.items():
-            own = value.copy() if type(value) in _CONTAINERS else value
+            own = _with_own_containers(value, copies)
             if type(value) is MethodType and value.__self__ is self:
                 # A thread that the task starts finds the copy only through `self`.
                 own = MethodType(value.__func__, twin)
@@ -83,6 +84,18 @@ class CopiedForJobs:
         def __delattr__(self, name):
             object.__delattr__(task := _for_this_job(self), name)
             _drop_copies(task)
+
+
+def _with_own_containers(value: Any, copies: dict[int, Any]) -> Any:
+    """Copy nested containers, but not other objects, such as a connection, as `deepcopy` would."""
+    if type(value) not in _CONTAINERS:
+        return value
+    if id(value) not in copies:  # a container may occur twice, or in itself
+        own = copies[id(value)] = value.copy()
+        if not isinstance(own, set):
+            for key, item in list(own.items() if isinstance(own, dict) else enumerate(own)):
+                own[key] = _with_own_containers(item, copies)
+    return copies[id(value)]
 
 
 def _idle_copies(task: CopiedForJobs) -> Any:

@@ -10,7 +10,7 @@ from typing import Any
 
 import psycopg
 
-from .. import DeadLetter, RunningJob, Snooze
+from .. import DeadLetter, InvalidJson, RunningJob, Snooze
 from ..worker._internal import (
     RecordedRetry,
     Unstorable,
@@ -54,7 +54,7 @@ def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
         job._state.convert_ack_result = partial(_encode_result, job, saved)
-        job._state.convert_framework_result = partial(_encode_for_atomic_ack, job)
+        job._state.convert_framework_result = partial(_encode_for_atomic_ack, job, saved)
     encoded: object = None
 
     def keep_result(value: object) -> None:
@@ -133,14 +133,19 @@ def _report(saved: Saved, state: str, meta: object) -> None:
     saved.report(_stored.encode_report(state, meta))
 
 
-def _encode_for_atomic_ack(job: RunningJob, value: object) -> object:
+def _encode_for_atomic_ack(job: RunningJob, saved: Saved, value: object) -> object:
     """Return the result to store. No value keeps the task's transaction from committing."""
     convert = job._state.convert_result
     plain = convert(value) if convert else value
-    if isinstance(plain, Unstorable):
-        with suppress(Exception):  # the worker then drops the result, and logs the cause
-            return _json.encode({"result": value})  # only this form can hold a decimal or a date
-        return Unstorable(plain.reason, None)  # a handle would take the replacement for the value
+    # A handle would take a value in one of the adapter's own forms for something else.
+    if (
+        isinstance(plain, Unstorable)
+        or _stored.is_wrapped_result(plain)
+        or plain == _stored.IGNORED
+    ):
+        return _encode_result(job, saved, value)
+    with suppress(InvalidJson):  # the worker then drops the result, and logs the cause
+        _note_large_result(saved, json_text(plain))
     return plain  # SQL and `client.wait` then read the value itself
 
 
@@ -153,11 +158,15 @@ def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, An
         return _drop_result(job, error)
     if problem := encoding_problem(text, saved.encoding):
         return _drop_result(job, EncodeError(problem))
+    _note_large_result(saved, text)
+    return encoded
+
+
+def _note_large_result(saved: Saved, text: str) -> None:
     if len(text) > SMALL_RESULT:
         # A worker cannot read max_payload. If the database drops the result, the worker logs that,
         # and this note tells a handle that there was one.
         saved.note_result()
-    return encoded
 
 
 def _drop_result(job: RunningJob, error: Exception) -> dict[str, Any]:

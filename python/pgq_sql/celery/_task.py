@@ -27,12 +27,12 @@ class Task(BaseTask):
     An exception in a hook, other than `Ignore`, makes the job dead.
 
     In a worker's threads, each job uses a copy of this object, which a later job reuses. A copy has
-    its own attributes, and a shallow copy of each that is a list, dict or set. Other objects from
+    its own attributes, and its own lists, dicts and sets, also nested ones. Other objects from
     `__init__`, and the attributes of the class, are shared. A task that returns an awaitable or a
     generator fails.
 
     The payload has each argument under its parameter's name, and a result has the key `result`,
-    except a JSON result with `atomic_ack`, so a handle reads its `{"result": 1}` as 1. UUIDs,
+    except a JSON result with `atomic_ack` that cannot be mistaken for that form. UUIDs,
     decimals, dates, times and bytes are stored as strings, with their types under `$types`.
     Django's lazy strings become strings. Other types that JSON lacks raise EncodeError, for a
     result only when it is read. A typed task of the same name can run a job without `$types`, but

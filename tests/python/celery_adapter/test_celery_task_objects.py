@@ -72,6 +72,26 @@ def test_each_job_reads_what_it_has_set(app, tasks):
     assert (bill.lines, hasattr(bill, "invoice")) == ([], False)
 
 
+def test_each_job_fills_its_own_nested_containers(app, tasks):
+    all_have_written = threading.Barrier(len(CUSTOMERS), timeout=60)
+
+    class Invoicing(Task):
+        def __init__(self):
+            self.invoice = {"pages": [{"lines": []}], "lock": threading.Lock()}
+            self.invoice["whole"] = self.invoice
+            self.first_page = self.invoice["pages"][0]
+
+    @app.task(bind=True, base=Invoicing)
+    def bill(self, customer):
+        self.invoice["whole"]["pages"][0]["lines"].append(customer)
+        all_have_written.wait()
+        return self.first_page["lines"]
+
+    handles = [bill.delay(customer) for customer in CUSTOMERS]
+    work(tasks)
+    assert [one.get(60) for one in handles] == [[customer] for customer in CUSTOMERS]
+
+
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_cached_attribute_serves_later_jobs(app, tasks, database, is_async):
     opened = []

@@ -152,6 +152,7 @@ from decimal import Decimal
 from pgq_sql.celery import shared_task
 
 STORED = [{"result": "ok", "n": 3}, {"dropped": 0}, "ok", [Decimal(1), date.max], None]
+STORED += [{"result": 1}, {"ignored": True}, {"result": None, "dropped": "2 rows"}]
 
 @shared_task
 @atomic_ack
@@ -163,19 +164,21 @@ def give(index):
 RUN_CELERY = """
 from django.conf import settings
 from django.db import connection
+from pgq_sql import ResultNotKept
+from pgq_sql.celery.exceptions import EncodeError
 from pgq_sql.django import client, tasks
 from pgq_sql.testing import drain
 from shop.tasks import STORED, give
 
 connection.settings_dict["NAME"] = settings.TEST_NAME
 for run in lambda: tasks.worker(processes=1).run(until_idle=True), lambda: drain(client, tasks):
-    *stored, unsupported, large = map(give.delay, range(7))
-    assert run().acked == 7
+    *stored, unsupported, large = map(give.delay, range(10))
+    assert run().acked == 10
     assert [one.get(0) for one in stored] == STORED
     plain = client.get_job_by_external_id("default", stored[0].id)
     assert client.wait(plain.job_id, 0) == STORED[0]
-    assert (unsupported.state, unsupported.result) == ("SUCCESS", None)
-    assert (large.state, large.result) == ("SUCCESS", None)
+    assert (unsupported.state, type(unsupported.result)) == ("SUCCESS", EncodeError)
+    assert (large.state, type(large.result)) == ("SUCCESS", ResultNotKept)
 """
 
 
@@ -185,7 +188,7 @@ def test_a_celery_task_commits_with_any_result(project, client, conn):
     project.write("shop/tasks.py", TASKS + CELERY_TASKS)
     project.write("settings.py", SETTINGS)
     project.script(RUN_CELERY)
-    assert conn.execute("select count(*) from writes").fetchone() == (14,)
+    assert conn.execute("select count(*) from writes").fetchone() == (20,)
 
 
 CONTINUING_TASKS = """
