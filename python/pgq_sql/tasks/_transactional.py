@@ -53,8 +53,7 @@ def _run(task: AnyTask, call: Callable[[object], Any], encode: Encode) -> object
     job = current_job()
     with job.transaction() as conn:
         with _inside(task, job):
-            returned = call(conn)
-        result = _result(task, job, returned, encode)
+            result = _result(task, job, call(conn), encode)
         job.ack(conn=conn, result=result)
     return result
 
@@ -63,8 +62,7 @@ async def _async_run(task: AnyTask, call: Callable[[object], Any], encode: Encod
     job = async_current_job()
     async with job.transaction() as conn:
         with _inside(task, job):
-            returned = await call(conn)
-        result = _result(task, job, returned, encode)
+            result = _result(task, job, await call(conn), encode)
         await job.ack(conn=conn, result=result)
     return result
 
@@ -88,6 +86,8 @@ def _result(task: AnyTask, job: HeldJob, returned: object, encode: Encode) -> ob
     """Return the encoded result, or raise if the task has not done its work."""
     if isinstance(returned, BaseException):
         raise returned
+    if (field := task._codec().result) is not None:
+        returned = field.repeatable(returned)  # a generator does its work here
     if not is_success(returned):
         if inspect.iscoroutine(returned):
             returned.close()

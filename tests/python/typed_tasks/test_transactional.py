@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+from collections.abc import Iterable
 from datetime import timedelta
 from decimal import Decimal
 from functools import wraps
@@ -12,7 +13,7 @@ import pytest
 from psycopg import AsyncConnection, Connection
 from sqlalchemy.orm import Session
 
-from pgq_sql import Client, InvalidArgument, InvalidState
+from pgq_sql import Client, InvalidArgument, InvalidState, ResultNotKept
 from pgq_sql.tasks import Failure, Tasks, async_current_job, current_job
 from pgq_sql.testing import drain, eager
 from support.worker.modes import MODES, QUEUE
@@ -154,6 +155,32 @@ def test_unfinished_work_is_rolled_back(client, conn, end, state, error):
     (run,) = drain(client, own).runs
     assert (job.status(), invoices(conn)) == (state, [])
     assert error in run.error
+
+
+def test_a_returned_generator_runs_in_the_transaction(client, conn):
+    own = Tasks(client)
+
+    @own.task(queue=QUEUE, transactional=True)
+    def write(conn: Connection) -> Iterable[int]:
+        return (conn.execute(INSERT, [cents]).rowcount for cents in (1, 2))
+
+    job = write.enqueue()
+    drain(client, own, reraise=True)
+    assert (list(job.result(0)), invoices(conn)) == ([1, 1], [1, 2])
+
+
+def test_work_commits_although_its_result_does_not_fit(client, conn):
+    own = Tasks(client)
+
+    @own.task(queue=QUEUE, transactional=True)
+    def write(conn: Connection) -> int:
+        return conn.execute(INSERT, [1]).statusmessage
+
+    job = write.enqueue()
+    own.worker().run(until_idle=True)
+    assert (job.status(), invoices(conn)) == ("done", [1])
+    with pytest.raises(ResultNotKept, match="valid integer"):
+        job.result(0)
 
 
 def test_a_decorated_coroutine_and_a_follow_up_task(client, conn):
