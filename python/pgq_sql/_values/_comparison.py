@@ -25,6 +25,8 @@ def difference(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
     if sent is arrived or (type(sent) in _PLAIN and (sent == arrived) is True):
         return None
     kind: Any = type(sent)
+    if arrived is None:
+        return f": {kind.__name__} cannot be converted to JSON and back"
     has_fields = isinstance(sent, BaseModel) or is_dataclass(sent)
     as_list = isinstance(sent, tuple | deque) and type(arrived) is list
     if not (kind is type(arrived) if has_fields else as_list or isinstance(sent, type(arrived))):

@@ -13,7 +13,7 @@ from ..errors import InvalidArgument, InvalidJson
 
 try:
     from pydantic import BaseModel, ConfigDict, PydanticUserError, TypeAdapter, ValidationError
-    from pydantic_core import PydanticSerializationError, to_json, to_jsonable_python
+    from pydantic_core import PydanticSerializationError, to_json
 except ModuleNotFoundError as error:
     raise ModuleNotFoundError(
         "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[standard]'", name=error.name
@@ -85,10 +85,6 @@ class Field:
                 if isinstance(model, BaseModel) and isinstance(given, dict):
                     message = f"{self.label}: expected {type(model).__name__}, got dict"
                     raise InvalidArgument(message) from None
-            if isinstance(error, PydanticSerializationError):  # its message has no path
-                with suppress(RecursionError):  # the value may contain itself
-                    if problem := _unconvertible(value, self.label):
-                        raise InvalidArgument(problem) from error.__cause__
             if type(error) is InvalidArgument and not error.hint:  # `decode` has rejected the dump
                 raise InvalidArgument(str(error), hint=_ALIAS_HINT) from error.__cause__
             raise self._rejection(error) from error.__cause__
@@ -120,9 +116,12 @@ class Field:
         return value
 
     def dump(self, value: object) -> object:
-        """Return the JSON value with all fields of its models, without any check."""
+        """Return the JSON value with all fields of its models, without any check.
+
+        An object that pydantic cannot convert becomes null, so that the comparison finds its path.
+        """
         return self._adapter.dump_python(
-            [value], mode="json", by_alias=True, round_trip=True, warnings=False
+            [value], mode="json", by_alias=True, round_trip=True, warnings=False, fallback=_null
         )[0]
 
     def require_same(self, sent: object, arrived: object) -> None:
@@ -171,21 +170,8 @@ class Field:
         )
 
 
-def _unconvertible(value: object, path: str) -> str | None:
-    """Describe the first part of a value that pydantic cannot convert, if there is one."""
-    with suppress(Exception):  # the application's serializers may raise anything
-        to_jsonable_python(value, bytes_mode="base64")
-        return None
-    parts = []
-    if isinstance(value, dict | BaseModel):
-        members = value if isinstance(value, dict) else vars(value)
-        parts = [(one, f"{path}.{key}") for key, one in members.items()]
-    elif isinstance(value, list | tuple):
-        parts = [(one, f"{path}[{index}]") for index, one in enumerate(value)]
-    for part, place in parts:
-        if problem := _unconvertible(part, place):
-            return problem
-    return f"{path}: {type(value).__name__} cannot be converted to JSON"
+def _null(_: object) -> None:
+    return None
 
 
 def _may_be_rounded(value: object) -> bool:

@@ -440,5 +440,5 @@ def test_a_result_with_a_one_way_alias_gets_the_same_remedy(client, caplog, kind
 
 
 def test_a_value_of_an_unknown_type_is_named_with_its_path():
-    with pytest.raises(InvalidArgument, match=r"value\.a\[1\]\.b: object cannot be converted"):
+    with pytest.raises(InvalidArgument, match=r"value\.a\.1\.b: object cannot be converted"):
         echo(Tasks(Client()), dict).prepare({"a": [1, {"b": object()}]})
