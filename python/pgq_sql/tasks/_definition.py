@@ -12,9 +12,6 @@ from typing import Annotated, Any, Protocol, get_origin, get_type_hints
 
 import psycopg
 
-from .._text._warnings import warn
-from ..errors import MethodTaskWarning
-
 _RECEIVERS = ("self", "cls")
 
 
@@ -73,7 +70,7 @@ def check_lifespan(lifespan: object) -> None:
 def check(name: str, function: Callable[..., object]) -> None:
     """Raise TypeError unless a worker can call the function with the arguments of a job."""
     if isinstance(function, classmethod):
-        raise TypeError(_is_method(name))
+        raise method_error(name)
     code = _underlying(function)
     if inspect.isgeneratorfunction(code) or inspect.isasyncgenfunction(code):
         raise TypeError(f"task {name} must not be a generator")
@@ -84,17 +81,16 @@ def check(name: str, function: Callable[..., object]) -> None:
                 " argument by name, so remove the / from the signature"
             )
         if isinstance(one.default, getattr(sys.modules.get("fastapi.params"), "Depends", ())):
-            warn(
-                UserWarning(
-                    f"task {name}: a worker does not resolve Depends, the default of parameter"
-                    f" {one.name}. Create the resource in Tasks(lifespan=...), and get it from"
-                    " tasks.state()"
-                )
+            # The task would use the marker as the value, and a marker is true, for example.
+            raise TypeError(
+                f"task {name}: a worker does not resolve Depends, the default of parameter"
+                f" {one.name}. Create the resource in Tasks(lifespan=...), and get it from"
+                " tasks.state()"
             )
     # An annotated `self` is an ordinary argument, such as a model.
     first = _first_parameter_in_class(function)
     if first and first.name in _RECEIVERS and first.annotation is first.empty:
-        warn_of_method(name)
+        raise method_error(name)
 
 
 def is_async_task(function: Callable[..., object]) -> bool:
@@ -138,13 +134,9 @@ def may_expect(function: Callable[..., object], instance: object) -> bool:
     return first is not None and (first.name in _RECEIVERS or first.annotation is first.empty)
 
 
-def warn_of_method(name: str) -> None:
-    """Warn that a task gets no instance. A caller may still pass a value for its parameter."""
-    warn(MethodTaskWarning(_is_method(name)))
-
-
-def _is_method(name: str) -> str:
-    return (
+def method_error(name: str) -> TypeError:
+    """Return the error for a task whose first argument would take the place of its instance."""
+    return TypeError(
         f"task {name} is a method, but a job cannot store its instance or class."
         " Use a function or a static method, or register a bound method:"
         " tasks.task(instance.method)"

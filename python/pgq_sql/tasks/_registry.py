@@ -288,8 +288,9 @@ class Tasks(_Registry[S]):
 
         Annotations are evaluated at the first enqueue and when a worker is created. A call may
         override a keyword that a partial binds, if its type converts to JSON. A parameter with a
-        default may have any annotation if no call passes it. A positional-only one raises
-        TypeError. A bound method uses the worker's own instance.
+        default may have any annotation if no call passes it. A positional-only one, a default of
+        FastAPI's `Depends` and an unbound method raise TypeError. A bound method uses the worker's
+        own instance.
 
         An option of the wrong type causes a UserWarning. The server checks limits at enqueue.
         """

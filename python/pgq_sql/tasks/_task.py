@@ -297,7 +297,7 @@ class Task(Generic[P, R, T]):
                 return MethodType(self, instance)  # for classmethod, before Python 3.13
             # The first argument of a call takes the place of the instance.
             if _definition.may_expect(self._consumer.handler, instance):
-                _definition.warn_of_method(self.name)
+                raise _definition.method_error(self.name)
             return self
 
         def __getattr__(self, name):

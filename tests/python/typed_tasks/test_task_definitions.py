@@ -7,7 +7,7 @@ from functools import cache, partial, wraps
 import pytest
 from pydantic import BaseModel
 
-from pgq_sql import Client, InvalidArgument, MethodTaskWarning
+from pgq_sql import Client, InvalidArgument
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
@@ -50,7 +50,8 @@ def test_a_model_with_an_undefined_annotation_fails_before_a_job_is_claimed():
         tasks.worker()
 
 
-def test_a_strict_filter_rejects_a_method():
+@pytest.mark.filterwarnings("ignore")
+def test_a_method_is_rejected():
     tasks = Tasks(Client())
 
     class Mailer:
@@ -66,20 +67,6 @@ def test_a_strict_filter_rejects_a_method():
             tasks.task()(method)
     with pytest.raises(TypeError, match="task unusual is a method"):
         Mailer().unusual.enqueue("one customer")
-
-
-def test_a_method_causes_a_warning():
-    tasks = Tasks(Client())
-    with pytest.warns(MethodTaskWarning, match="task send is a method") as caught:
-
-        class Mailer:
-            @tasks.task()
-            def send(self, to: str): ...
-
-    assert caught[0].filename == __file__
-    assert Mailer.send.prepare(None, "ada").payload == {"self": None, "to": "ada"}
-    with pytest.warns(MethodTaskWarning, match="task send is a method"):
-        assert Mailer().send is Mailer.send
 
 
 def test_other_callables_get_their_arguments(client):
@@ -158,14 +145,13 @@ def test_a_partial_binds_a_resource_by_keyword(client, annotation):
 
 @pytest.mark.parametrize("marker", ["Depends", "Security"])
 @pytest.mark.full  # `make test` does not install FastAPI
-def test_a_fastapi_dependency_causes_a_warning(marker):
+def test_a_fastapi_dependency_is_rejected(marker):
     default, tasks = getattr(pytest.importorskip("fastapi"), marker)(Mailer), Tasks(Client())
 
     def send(to: str, mailer=default): ...
 
-    with pytest.warns(UserWarning, match=r"task send: .* parameter mailer.*lifespan") as caught:
+    with pytest.raises(TypeError, match=r"task send: .* parameter mailer.*lifespan"):
         tasks.task()(send)
-    assert caught[0].filename == __file__
     tasks.task("bound")(partial(send, mailer=Mailer()))
 
 
