@@ -523,7 +523,7 @@ set local pgq_install.added_functions = '{
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
-"_postpone(bigint[],bigint[],text[],interval[])", "_postpone_suspects(bigint,integer,integer)",
+"_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
 "_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
 "_prepare_claim(text,text,integer,interval,bigint)", "_prepare_first_registration()",
 "_priority_of(bigint)", "_privilege_findings()", "_producer_clock(bigint)",
@@ -5566,7 +5566,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
-    '_postpone(bigint[],bigint[],text[],interval[])',
+    '_postpone(bigint[],bigint[],text[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
@@ -22548,16 +22548,16 @@ $$;
 
 comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
 
--- _postpone: records an error for each job, releases it, and returns the outcomes in input order.
+-- _postpone: leaves each job to a worker of another release, and returns the outcomes in input
+-- order.
 --
--- Locks:  the job rows, in id order; as _record_errors and release_many.
--- Raises: as release_many.
-create or replace function _postpone(
-  job_ids bigint[],
-  tokens bigint[],
-  errors text[],
-  delays interval[]
-)
+-- Locks:  the job rows, in id order; as _record_errors and _settle_mixed; each job's latest row of
+--         job_error (SKIP LOCKED).
+-- Raises: as _settle_mixed.
+-- Notes:  Consecutive postponements share one entry of job_error, so that they do not displace the
+--         job's other errors. Its details hold their start and their latest token. Any other end
+--         of a claim, and so a redrive, starts a new period.
+create or replace function _postpone(job_ids bigint[], tokens bigint[], errors text[])
 returns text[]
 language plpgsql
 volatile
@@ -22568,27 +22568,66 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   item record;
+  since timestamptz;
+  deadline timestamptz;
+  actions text[] := array_fill('release'::text, array[cardinality(job_ids)]);
+  delays interval[] := array_fill(null::interval, array[cardinality(job_ids)]);
+  periods jsonb[] := array_fill(null::jsonb, array[cardinality(job_ids)]);
+  outcomes text[];
 begin
   for item in
-    select distinct on (u.id, u.token) u.id, u.token, u.error
-    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
-    order by u.id, u.token, u.ordinal
+    select distinct on (u.id, u.token) u.id, u.token, u.error, u.i,
+      starts_with(u.error, 'unknown task ') is true as is_unknown
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, i)
+    order by u.id, u.token, u.i
   loop
-    -- A job without an error is locked too, so that release_many takes no lock out of order.
     perform from job j
-    where j.id = item.id and j.token = item.token and j.lease_until > _now()
+    where j.id = item.id and j.token = item.token and j.lease_until > clock
     for no key update;
-    if found and item.error is not null then
+    continue when not found;
+
+    select (e.details ->> 'postponed_at')::timestamptz into since
+    from (select * from job_error x where x.job_id = item.id order by x.number desc limit 1) e
+    where e.details @> jsonb_build_object('token', item.token - 1, 'unknown_task', item.is_unknown);
+    deadline := coalesce(since, clock)
+      + case when item.is_unknown then interval '24 hours' else interval '1 hour' end;
+    periods[item.i] := jsonb_build_object(
+      'postponed_at', coalesce(since, clock), 'token', item.token, 'unknown_task', item.is_unknown);
+    if clock >= deadline then
+      actions[item.i] := case when item.is_unknown then 'retry' else 'dead_letter' end;
+      continue;
+    end if;
+
+    if since is null then
       perform _record_errors(array[item.id], array[item.error]);
+    end if;
+    if item.is_unknown then
+      -- As the job's last_error, this would still be reported after a newer worker has run it.
+      errors[item.i] := 'unknown task';
+    else
       update job j set last_error = left(item.error, 8192) where j.id = item.id;
     end if;
+    delays[item.i] := least(
+      greatest((clock - since) / 4, interval '1 second'), interval '5 minutes', deadline - clock);
   end loop;
-  return array(select outcome from release_many(job_ids, tokens, delays));
+
+  outcomes := _settle_mixed(job_ids, tokens, actions, null, errors, delays, null, null);
+  -- A sweep may hold the entry. A new period is better than making the worker wait.
+  update job_error e set details = p.period
+  from unnest(job_ids, periods, outcomes) p (id, period, outcome)
+  where p.period is not null and p.outcome in ('released', 'retried') and e.job_id = p.id
+    and e.number = (
+      select x.number from job_error x
+      where x.job_id = p.id
+        and x.number = (select max(y.number) from job_error y where y.job_id = p.id)
+      for no key update skip locked);
+  return outcomes;
 end
 $$;
 
-comment on function _postpone is 'Private: records an error for each job, releases it, and returns the outcomes in input order.';
+comment on function _postpone is 'Private: leaves each job to a worker of another release, and returns the outcomes in input order.';
 
 -- _record_reported_failures: records that the current attempt of each job ended without a crash,
 -- although its last_error is that of an expired lease.
@@ -22908,7 +22947,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
-      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors, batch.delays)
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -22932,7 +22971,9 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action in ('release', 'postpone') then 'released'
+      when u.action = 'release' then 'released'
+      when u.action = 'postpone' then
+        coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
@@ -38831,7 +38872,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The job must have no lease. After a day, a worker retries the job instead of releasing
+-- Notes:  The job must have no lease. After a day, _postpone retries the job instead of releasing
 --         it. A job that has reached a wait since then keeps its last error.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_unknown_task(
@@ -50932,11 +50973,13 @@ Arguments:
   tokens: The token of each job's lease.
   actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
-    `postpone` is a `release` that records its error, for a job that another worker may accept.
+    `postpone` is a `release` that records its error, for a job that another worker may accept. Its
+    delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as
+    `dead_letter`. If the error starts with `unknown task `, it acts as `retry` after a day instead.
   results: The result of each ack.
   errors: The error of each `retry`, `postpone` or `dead_letter`. If a `release` has the error
     `unknown task`, `doctor` reports the job until its next claim.
-  delays: The delay of each `retry`, `release` or `postpone`.
+  delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
     call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.

@@ -6520,7 +6520,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
-    '_postpone(bigint[],bigint[],text[],interval[])',
+    '_postpone(bigint[],bigint[],text[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
@@ -7068,12 +7068,7 @@ begin
 end
 $$;
 
-create or replace function _postpone(
-  job_ids bigint[],
-  tokens bigint[],
-  errors text[],
-  delays interval[]
-)
+create or replace function _postpone(job_ids bigint[], tokens bigint[], errors text[])
 returns text[]
 language plpgsql
 volatile
@@ -7084,27 +7079,66 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   item record;
+  since timestamptz;
+  deadline timestamptz;
+  actions text[] := array_fill('release'::text, array[cardinality(job_ids)]);
+  delays interval[] := array_fill(null::interval, array[cardinality(job_ids)]);
+  periods jsonb[] := array_fill(null::jsonb, array[cardinality(job_ids)]);
+  outcomes text[];
 begin
   for item in
-    select distinct on (u.id, u.token) u.id, u.token, u.error
-    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
-    order by u.id, u.token, u.ordinal
+    select distinct on (u.id, u.token) u.id, u.token, u.error, u.i,
+      starts_with(u.error, 'unknown task ') is true as is_unknown
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, i)
+    order by u.id, u.token, u.i
   loop
-    -- A job without an error is locked too, so that release_many takes no lock out of order.
     perform from job j
-    where j.id = item.id and j.token = item.token and j.lease_until > _now()
+    where j.id = item.id and j.token = item.token and j.lease_until > clock
     for no key update;
-    if found and item.error is not null then
+    continue when not found;
+
+    select (e.details ->> 'postponed_at')::timestamptz into since
+    from (select * from job_error x where x.job_id = item.id order by x.number desc limit 1) e
+    where e.details @> jsonb_build_object('token', item.token - 1, 'unknown_task', item.is_unknown);
+    deadline := coalesce(since, clock)
+      + case when item.is_unknown then interval '24 hours' else interval '1 hour' end;
+    periods[item.i] := jsonb_build_object(
+      'postponed_at', coalesce(since, clock), 'token', item.token, 'unknown_task', item.is_unknown);
+    if clock >= deadline then
+      actions[item.i] := case when item.is_unknown then 'retry' else 'dead_letter' end;
+      continue;
+    end if;
+
+    if since is null then
       perform _record_errors(array[item.id], array[item.error]);
+    end if;
+    if item.is_unknown then
+      -- As the job's last_error, this would still be reported after a newer worker has run it.
+      errors[item.i] := 'unknown task';
+    else
       update job j set last_error = left(item.error, 8192) where j.id = item.id;
     end if;
+    delays[item.i] := least(
+      greatest((clock - since) / 4, interval '1 second'), interval '5 minutes', deadline - clock);
   end loop;
-  return array(select outcome from release_many(job_ids, tokens, delays));
+
+  outcomes := _settle_mixed(job_ids, tokens, actions, null, errors, delays, null, null);
+  -- A sweep may hold the entry. A new period is better than making the worker wait.
+  update job_error e set details = p.period
+  from unnest(job_ids, periods, outcomes) p (id, period, outcome)
+  where p.period is not null and p.outcome in ('released', 'retried') and e.job_id = p.id
+    and e.number = (
+      select x.number from job_error x
+      where x.job_id = p.id
+        and x.number = (select max(y.number) from job_error y where y.job_id = p.id)
+      for no key update skip locked);
+  return outcomes;
 end
 $$;
 
-comment on function _postpone is 'Private: records an error for each job, releases it, and returns the outcomes in input order.';
+comment on function _postpone is 'Private: leaves each job to a worker of another release, and returns the outcomes in input order.';
 
 create or replace function _predecessor_mark()
 returns jsonb
@@ -10496,7 +10530,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
-      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors, batch.delays)
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -10520,7 +10554,9 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action in ('release', 'postpone') then 'released'
+      when u.action = 'release' then 'released'
+      when u.action = 'postpone' then
+        coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
@@ -16448,11 +16484,13 @@ Arguments:
   tokens: The token of each job's lease.
   actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
-    `postpone` is a `release` that records its error, for a job that another worker may accept.
+    `postpone` is a `release` that records its error, for a job that another worker may accept. Its
+    delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as
+    `dead_letter`. If the error starts with `unknown task `, it acts as `retry` after a day instead.
   results: The result of each ack.
   errors: The error of each `retry`, `postpone` or `dead_letter`. If a `release` has the error
     `unknown task`, `doctor` reports the job until its next claim.
-  delays: The delay of each `retry`, `release` or `postpone`.
+  delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
     call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.

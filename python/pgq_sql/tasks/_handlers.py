@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
-from datetime import timedelta
 from functools import partial
 from typing import Any
 
@@ -16,18 +14,10 @@ from .._db._json import NULL, Unstorable
 from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
-from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import (
-    Rebuildable,
-    decoded,
-    is_success,
-    log_job,
-    rollout_delay,
-    unfit_arguments,
-)
+from ..worker import AsyncRunningJob, Consumer, DeadLetter, RunningJob
+from ..worker._internal import Rebuildable, decoded, is_success, unfit_arguments, unknown_task
 from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
-from ..worker._job._outcomes import UnknownTask
 from . import _commit_check, _lifespan, _transactional
 from ._bridge import run_in_loop, run_in_thread
 from ._codec import ARGS, RESULT_ERROR, Codec
@@ -36,9 +26,6 @@ from ._failure import with_defaults
 from ._options import HEADER
 from ._rebuild import recipe
 from ._task import AnyTask, TransactionalTask
-
-UNKNOWN_GRACE = timedelta(days=1)
-"""The time after the enqueue during which a job with an unknown task uses no attempts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,16 +89,6 @@ async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> ob
         return _returned(task, await result if inspect.isawaitable(result) else result)
 
 
-def _postpone_unknown(job: HeldJob, name: str) -> Snooze | Retry:
-    """Leave the job to a newer worker, which may know the task during a rolling deployment."""
-    if job.observed_at - job.enqueued_at > UNKNOWN_GRACE:
-        return Retry(reason=f"unknown task {name!r}")
-    delay = rollout_delay(job)
-    hint = "restart the worker if the task is new, and check that it imports the task's module"
-    log_job(logging.WARNING, job, "unknown task, snoozed for %d s; %s", delay.total_seconds(), hint)
-    return UnknownTask(delay)
-
-
 @contextmanager
 def _calling(
     tasks: Mapping[str, AnyTask], job: HeldJob
@@ -119,7 +96,7 @@ def _calling(
     if not (name := task_name(job.headers)):
         raise DeadLetter(f"the job has no task name in the header {HEADER!r}")
     if (task := tasks.get(name)) is None:
-        raise _postpone_unknown(job, name)
+        raise unknown_task(job, name)
     codec = task._codec()
     try:
         arguments = codec.decode(job.payload)

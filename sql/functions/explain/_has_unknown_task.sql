@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The job must have no lease. After a day, a worker retries the job instead of releasing
+-- Notes:  The job must have no lease. After a day, _postpone retries the job instead of releasing
 --         it. A job that has reached a wait since then keeps its last error.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_unknown_task(

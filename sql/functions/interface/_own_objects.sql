@@ -115,7 +115,7 @@ begin
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
-    '_postpone(bigint[],bigint[],text[],interval[])',
+    '_postpone(bigint[],bigint[],text[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',

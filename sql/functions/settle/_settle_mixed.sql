@@ -78,7 +78,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
-      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors, batch.delays)
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -102,7 +102,9 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action in ('release', 'postpone') then 'released'
+      when u.action = 'release' then 'released'
+      when u.action = 'postpone' then
+        coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.

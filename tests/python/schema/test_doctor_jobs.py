@@ -2,6 +2,7 @@
 
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
+from support.pages import set_clock
 from support.postgres.servers import ROOT
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
@@ -48,11 +49,11 @@ def test_unknown_task(client, conn):
     def work():
         return None
 
+    start = "timestamptz '2100-01-01 00:00Z'"
     older, newer = Tasks(client), Tasks(client)
     older.task(queue="q", name="old")(work)
     job = newer.task(queue="q", name="new")(work).enqueue()
-    # The snooze lasts a quarter of the job's age.
-    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '1 h'")
+    set_clock(conn, start, 0)
     older.worker().run(until_idle=True)
     (one,) = found(client, "unknown task")
     assert (one.severity, one.subject) == ("warning", 'queue "q"')
@@ -62,9 +63,10 @@ def test_unknown_task(client, conn):
     client.promote(job.job_id)
     conn.execute("select pgq_sql.release(job_id, token, '1 h') from pgq_sql.claim('q', 'w')")
     assert found(client, "unknown task") == [], "an ordinary snooze"
-    conn.execute("update pgq_sql.job set enqueued_at = now() - '25h'::interval, retry_delay = '1h'")
-    client.promote(job.job_id)
-    drain(client, older)
+    for hours in (2, 27):
+        set_clock(conn, start, hours * 3600)
+        drain(client, older)
+    assert client.get_job(job.job_id).attempt == 1
     assert len(found(client, "unknown task")) == 1, "after a day, the job is retried"
 
 

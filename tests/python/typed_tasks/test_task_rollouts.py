@@ -29,6 +29,7 @@ from pgq_sql import AsyncClient
 from pgq_sql.tasks import Failure, Tasks
 from pgq_sql.testing import async_drain, drain, enqueued
 from support.integrations.task_values import EXACT, echo
+from support.pages import set_clock
 
 NEW = {"order": 1, "amount": "secret"}
 
@@ -238,28 +239,59 @@ def releases(client):
 def test_a_job_waits_for_a_new_worker_without_using_an_attempt(client, conn, caplog, is_async):
     old, new, mail = releases(client)
     job = mail.using(keep_done=timedelta(hours=1)).enqueue("ada", lang="de")
-    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '58 minutes'")
+    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '2 days'")
     if is_async:
         counts = asyncio.run(old.async_worker().run(until_idle=True))
     else:
         counts = old.worker().run(until_idle=True)
-    assert (counts.retried, counts.dead) == (1, 0)
+    assert counts.retried >= 1
+    assert counts.dead == 0
     error = "task mail: got an unexpected keyword argument 'lang'"
     assert error in caplog.text
     (waiting,) = enqueued(client)
-    assert (waiting.state, waiting.attempt, waiting.last_error) == ("scheduled", 0, error)
-    assert waiting.run_at - waiting.enqueued_at < timedelta(minutes=61)
+    assert (waiting.attempt, waiting.last_error) == (0, error)
     assert conn.execute("select error from pgq_sql.job_errors").fetchall() == [(error,)]
     drain(client, new, with_scheduled=True)
     assert job.result(0) == "adade"
 
 
-def test_a_job_that_does_not_fit_for_an_hour_is_dead(client, conn):
+def work_at(conn, tasks, minutes):
+    """Run a worker at this time of the database's stopped clock."""
+    set_clock(conn, "timestamptz '2100-01-01 00:00Z'", minutes * 60)
+    return tasks.worker().run(until_idle=True)
+
+
+def test_the_hour_starts_at_the_first_postponement_and_after_a_redrive(client, conn, caplog):
     old, _, mail = releases(client)
-    mail.using(max_attempts=25).enqueue("ada", lang="de")
-    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '1 hour'")
-    assert old.worker().run(until_idle=True).dead == 1
-    assert "'lang'" in enqueued(client, state="dead")[0].last_error
+    job = mail.using(max_attempts=25).enqueue("ada", lang="de")
+    for start in (0, 100):
+        assert [work_at(conn, old, start + n).retried for n in range(0, 60, 2)].count(1) > 10
+        assert work_at(conn, old, start + 60).dead == 1
+        assert "'lang'" in enqueued(client, state="dead")[0].last_error
+        client.redrive([job.job_id])
+    assert caplog.text.count("dead-lettered: task mail: got an unexpected") == 2
+    assert len(client.get_job_errors(job.job_id)) == 4
+
+
+def test_a_run_on_a_new_worker_ends_the_hour(client, conn):
+    old, _, mail = releases(client)
+    mail.enqueue("ada", lang="de")
+    assert work_at(conn, old, 0).retried == 1
+    set_clock(conn, "timestamptz '2100-01-01 00:00Z'", 60)
+    (job,) = client.claim("q", "newer")
+    client.release(job.job_id, job.token)
+    assert work_at(conn, old, 120).retried == 1
+
+
+def test_a_task_that_is_unknown_for_a_day_uses_attempts(client, conn):
+    old, _, _ = releases(client)
+    job = client.enqueue("q", {}, headers={"task": "os.getpid"}, max_attempts=2)
+    day = 24 * 60
+    for start in (0, 2 * day):
+        runs = [work_at(conn, old, start + n) for n in (0, day - 10, day, day + 60)]
+        assert [(one.retried, one.dead) for one in runs] == [(0, 0), (0, 0), (1, 0), (0, 1)]
+        assert client.get_job(job.job_id).last_error == "unknown task 'os.getpid'"
+        client.redrive([job.job_id])
 
 
 def test_jobs_of_the_same_release_run(client):
@@ -335,7 +367,6 @@ def refund(request: Refund): ...
 def test_a_child_process_postpones_a_job(client, conn, database, tmp_path):
     (tmp_path / "app.py").write_text(APP)
     store(client, "refund", [{"request": NEW}])
-    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '30 minutes'")
     command = [
         sys.executable,
         "-m",
@@ -349,5 +380,5 @@ def test_a_child_process_postpones_a_job(client, conn, database, tmp_path):
         command, cwd=tmp_path, env=os.environ | {"PGQ_DSN": database}, check=True, timeout=60
     )
     (job,) = enqueued(client)
-    assert (job.state, job.attempt) == ("scheduled", 0)
+    assert job.attempt == 0
     assert job.last_error == "task refund: argument request: unknown field 'amount'"

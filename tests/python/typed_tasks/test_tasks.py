@@ -162,14 +162,6 @@ def test_an_unknown_task_waits_for_a_newer_worker(client, tasks, work, caplog):
     assert job.result(0) == 7
 
 
-def test_a_task_that_stays_unknown_uses_attempts(client, conn, tasks):
-    echo(tasks)
-    client.enqueue("q", {}, headers={"task": "os.getpid"}, max_attempts=1)
-    conn.execute("update pgq_sql.job set enqueued_at = now() - interval '25 hours'")
-    (run,) = drain(client, tasks).runs
-    assert (run.outcome, run.error) == ("dead", "unknown task 'os.getpid'")
-
-
 @pytest.mark.parametrize("dumps", [None, json.dumps])
 def test_a_missing_result_differs_from_none(client, database, tasks, work, dumps):
     client.alter_queue("q", max_payload=1024, keep_done=MINUTE)

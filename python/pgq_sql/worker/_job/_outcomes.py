@@ -68,16 +68,16 @@ class PauseGroup(Snooze):
         self.duration, self.until = duration, until
 
 
-class UnknownTask(Snooze):
-    """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
-
-
 class Postponed(Snooze):
     """Snoozes a job that this worker cannot run, and records `reason` as the job's error."""
 
-    def __init__(self, delay: timedelta, reason: str = "postponed") -> None:
-        super().__init__(delay)
+    def __init__(self, reason: str) -> None:
+        super().__init__(timedelta(0))  # the database chooses the delay
         self.args = (reason,)
+
+
+class UnknownTask(Postponed):
+    """Postpones a job whose task this worker lacks. It does not count as retried."""
 
 
 class RecordedRetry(Snooze):

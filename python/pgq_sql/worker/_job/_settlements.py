@@ -69,6 +69,8 @@ class Settlement:
     """The pause of the job's group, until it has been sent."""
     is_retry: bool = False
     """Whether a release follows a failure: `error`, or one that the handler has recorded."""
+    is_postponed: bool = False
+    """Whether a release leaves the job to another worker. The database may fail it instead."""
     drops_result: bool = False
     """Whether the handler has returned a value after an ack to which it gave no result."""
     frames: str | None = None
@@ -84,7 +86,7 @@ class Settlement:
     @property
     def action(self) -> str:
         """The action in `settle_and_claim`."""
-        if self.verb == "release" and self.is_retry and self.error:
+        if self.verb == "release" and self.is_postponed:
             return "postpone"
         return "crash" if self.is_crash and self.verb == "retry" else self.verb
 
@@ -265,12 +267,12 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return failed_with_reason("dead_letter")
         case Postponed():
             error_text, _, _ = describe_reason(chosen, package)
-            return Settlement(job, "release", error_text, chosen.delay, is_retry=True)
+            is_retry = not isinstance(chosen, UnknownTask)
+            return Settlement(job, "release", error_text, is_retry=is_retry, is_postponed=True)
         case RecordedRetry():
             return Settlement(job, "release", delay=chosen.delay, is_retry=True)
         case Snooze():
-            reason = "unknown task" if isinstance(chosen, UnknownTask) else None
-            return Settlement(job, "release", reason, checked_delay(chosen.delay))
+            return Settlement(job, "release", delay=checked_delay(chosen.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
     if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:

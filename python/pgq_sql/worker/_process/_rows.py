@@ -31,6 +31,7 @@ settlement_row = attrgetter(
     "logged",
     "pause",
     "is_retry",
+    "is_postponed",
     "drops_result",
     "frames",
 )
