@@ -21,7 +21,6 @@ from support.integrations.task_versions import (
 
 # An outcome is one of these, or the task's result. A dict has the outcome for each kind of task.
 DEAD, RETRYING, POSTPONED, UNCLAIMED = "dead", "retrying", "postponed", "unclaimed"
-MISMATCH = {"typed": POSTPONED, "django": POSTPONED, "celery": POSTPONED}
 
 
 def typed(outcome, *, others):
@@ -43,14 +42,15 @@ ONLY_A = Version("a", "a=1")
 # Each row has the old version, the new version, the outcome of an old job in a new worker, and
 # that of a new job in an old worker. Read backwards, a row is a removal or a narrower type.
 CHANGES = {
-    "add a required argument": (ONLY_A, Version("a, b", "a=1, b=2"), MISMATCH, MISMATCH),
-    "add an optional argument": (ONLY_A, Version("a, b=0", "a=1, b=2"), "a=1 b=0", MISMATCH),
-    "rename a required argument": (ONLY_A, Version("b", "b=1"), MISMATCH, MISMATCH),
+    "add a required argument": (ONLY_A, Version("a, b", "a=1, b=2"), POSTPONED, POSTPONED),
+    "add an optional argument": (ONLY_A, Version("a, b=0", "a=1, b=2"), "a=1 b=0", POSTPONED),
+    "rename a required argument": (ONLY_A, Version("b", "b=1"), POSTPONED, POSTPONED),
     "rename an optional argument": (
-        Version("a=0", "a=1"), Version("b=0", "b=1"), MISMATCH, MISMATCH,
+        Version("a=0", "a=1"), Version("b=0", "b=1"), POSTPONED, POSTPONED,
     ),
     "rename a positional argument": (
-        Version("a", "1"), Version("b", "1"), typed(DEAD, others="b=1"), typed(DEAD, others="a=1"),
+        Version("a", "1"), Version("b", "1"),
+        typed(POSTPONED, others="b=1"), typed(POSTPONED, others="a=1"),
     ),
     "reorder positional arguments": (
         Version("a, b", "1, 2"), Version("b, a", "2, 1"),
@@ -59,32 +59,38 @@ CHANGES = {
     "change a default": (Version("a=1"), Version("a=2"), "a=2", "a=1"),
     "widen a type": (
         Version("a: int", "1"), Version("a: int | None", "None"),
-        "a=1", typed(DEAD, others="a=None"),
+        "a=1", typed(POSTPONED, others="a=None"),
     ),
     "replace a type": (
         Version("a: int", "1", "repr(a)"), Version("a: str", "'1'", "repr(a)"),
-        typed(DEAD, others="1"), typed("1", others="'1'"),
+        typed(POSTPONED, others="1"), typed("1", others="'1'"),
     ),
-    "add an enum value": (enum("s", "s"), enum("s xl", "xl"), "a=s", typed(DEAD, others="a=xl")),
+    "add an enum value": (
+        enum("s", "s"), enum("s xl", "xl"), "a=s", typed(POSTPONED, others="a=xl"),
+    ),
     "add an optional field": (
-        model("a: int", "a=1"), model("a: int; b: int = 0", "a=1, b=2"), "M(a=1, b=0)", "M(a=1)",
+        model("a: int", "a=1"), model("a: int; b: int = 0", "a=1, b=2"), "M(a=1, b=0)", POSTPONED,
     ),
     "add a required field": (
-        model("a: int", "a=1"), model("a: int; b: int", "a=1, b=2"), DEAD, "M(a=1)",
+        model("a: int", "a=1"), model("a: int; b: int", "a=1, b=2"), POSTPONED, POSTPONED,
     ),
     "add a field to a dataclass": (
         model("a: int", "a=1", DATACLASS), model("a: int; b: int = 0", "a=1, b=2", DATACLASS),
-        "M(a=1, b=0)", "M(a=1)",
+        "M(a=1, b=0)", POSTPONED,
+    ),
+    "add a field to a dataclass, without setting it": (
+        model("a: int", "a=1", DATACLASS), model("a: int; b: int = 0", "a=1", DATACLASS),
+        "M(a=1, b=0)", POSTPONED,
     ),
     "add a field with extra='forbid'": (
         model("a: int", "a=1", FORBID), model("a: int; b: int = 0", "a=1, b=2", FORBID),
-        "M(a=1, b=0)", DEAD,
+        "M(a=1, b=0)", POSTPONED,
     ),
     "add extra='forbid'": (
         model("a: int = 1", ""), model("a: int = 1", "", FORBID), "M(a=1)", "M(a=1)",
     ),
     "rename an optional field": (
-        model("a: int = 0", "a=1"), model("b: int = 0", "b=1"), "M(b=0)", "M(a=0)",
+        model("a: int = 0", "a=1"), model("b: int = 0", "b=1"), POSTPONED, POSTPONED,
     ),
     "change a field's default": (
         model("a: int = 1", ""), model("a: int = 2", ""), "M(a=1)", "M(a=2)",
@@ -150,7 +156,7 @@ SAFE_ORDERS = {
             (model("a: int; b: int = 0", "a=1, b=2", head, "m.a + m.b"), 3),
             (model("a: int; b: int", "a=1, b=2", head, "m.a + m.b"), 3),
         ]
-        for head in ("class M(BaseModel)", FORBID, DATACLASS)
+        for head in ("class M(BaseModel)", FORBID)
     },
     "replace a task": [
         (Version(paths=("mail.send",)), "ran"),

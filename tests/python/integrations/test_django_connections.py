@@ -12,7 +12,7 @@ from django.db import connection, transaction
 from pgq_sql import AsyncClient, AsyncWorker, Worker
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_drain, drain
-from pgq_sql.worker._host import _django
+from pgq_sql.worker._runtime import _django
 from support.client.drivers import django_on
 from support.postgres.servers import wait_until
 from support.worker.proxied_worker import Work, both, running_worker

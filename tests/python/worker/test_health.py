@@ -12,7 +12,7 @@ from django.db.utils import ConnectionHandler
 
 from pgq_sql import Consumer, Health, Report, Worker
 from pgq_sql.worker._core._exchange import Exchange
-from pgq_sql.worker._host import _django
+from pgq_sql.worker._runtime import _django
 from support.postgres.servers import wait_until
 from support.schema.consumers import run_async
 from support.worker.proxied_worker import Work, both, running_worker

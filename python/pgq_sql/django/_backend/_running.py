@@ -16,11 +16,9 @@ from ...client import Client
 from ...errors import NotAllowed
 from ...tasks._codec import RESULT_ERROR
 from ...worker import DeadLetter, Retry, RunningJob
-from ...worker._internal import unfit_arguments
+from ...worker._internal import is_success, log_dropped_result, unfit_arguments
 from ...worker._job._held_job import is_suspended
 from ...worker._job._outcomes import members
-from ...worker._job._results import log_dropped_result
-from ...worker._job._settlements import is_success
 from .._ack import without_atomic_ack
 from .._failures import is_final
 from ._api import base

@@ -33,7 +33,6 @@ from ...client._internal import database_of, for_handlers
 from ...errors import InvalidState
 from ...models import Unreadable
 from .._application import Application
-from .._host import _django
 from .._host._exit import event_loop, limit_exit
 from .._host._signals import STOP_SIGNALS, handle_signals
 from .._job._claim import Claim, Event
@@ -47,6 +46,7 @@ from .._job._settlements import released
 from .._job._sync_and_async import resolved
 from .._runners._context import adopt, current_call, reporting_waits
 from .._runners._main_thread import run_sharing_thread
+from .._runtime import _django
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._failures import ended_by, log_failure, new_thread
 from .._runtime._interruption import Interrupter, call_interruptibly, uninterrupted

@@ -14,7 +14,7 @@ from contextlib import AsyncExitStack, ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from .._runtime._log import log
+from ._log import log
 
 _LARGEST_POOL = 32
 """The size up to which a pool grows. An `AsyncWorker` could otherwise fill a default server."""
