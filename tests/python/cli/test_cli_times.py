@@ -6,8 +6,9 @@ from itertools import product
 import pytest
 import typer
 
+from pgq_sql._text._duration_parser import _SECONDS
 from pgq_sql._text._durations import format_duration
-from pgq_sql.cli._input.durations import _SECONDS, duration
+from pgq_sql.cli._input.durations import duration
 from pgq_sql.cli._input.timestamps import timestamp
 from support.commands.cli import UNREACHABLE, pgq
 

@@ -3,6 +3,7 @@
 import html
 import itertools
 import re
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from urllib.parse import urljoin
 
@@ -15,6 +16,7 @@ from starlette.testclient import TestClient
 from pgq_sql.web import create_app
 from pgq_sql.web._jobs import _order
 from support.commands.cli import pgq, pgq_json
+from support.postgres.servers import wait_until
 
 ERROR = "%(error)s || ' ' || n || E'\\n' || repeat('frame ', 50)"
 MAILBOX = "/jobs?state=dead&error_pattern=MailboxFull+%23"
@@ -179,6 +181,28 @@ def test_a_search_that_runs_out_of_time_can_be_continued(database, conn, monkeyp
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert list_all(timeout=0) >= 6
         assert list_all(timeout=1000) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("client")
+def test_a_search_pauses_at_the_default_timeout(database, conn):
+    add_dead(conn, 3, "MailboxFull")
+    add_dead(conn, 25_000, "KeyError")
+    # A search starts no statement after half of the timeout of 5 seconds.
+    delayed = """select from pg_stat_activity
+      where datname = current_database() and wait_event_type = 'Lock'
+        and clock_timestamp() - query_start > '2.5 s'"""
+    with (
+        TestClient(create_app(database, auth=lambda _: True)) as web,
+        ThreadPoolExecutor(1) as thread,
+    ):
+        with psycopg.connect(database) as locker:
+            locker.execute("lock table pgq_sql.dead_job")
+            search = thread.submit(list_pages, web, MAILBOX)
+            wait_until(lambda: conn.execute(delayed).fetchall(), 30)
+        ids, pauses = search.result()
+    assert ids == [3, 2, 1]
+    assert pauses >= 1
 
 
 def test_samples_and_paused_searches_through_a_router(cluster, monkeypatch):

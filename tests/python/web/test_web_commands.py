@@ -59,6 +59,30 @@ def test_options_and_token(client, database):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("proxy", "is_secure"), [("127.0.0.1", True), ("127.0.0.2", False)])
+def test_the_cookie_is_secure_behind_a_trusted_proxy(client, database, proxy, is_secure):
+    env = {"PGQ_DSN": database, "PGQ_WEB_PASSWORD": "secret", "FORWARDED_ALLOW_IPS": proxy}
+    forwarded = {"host": "queues.test", "x-forwarded-proto": "https"}
+    with (
+        running(*PGQ, "web", "--port=0", **env) as url,
+        httpx2.Client(
+            base_url=url, auth=("", "secret"), headers=forwarded, trust_env=False, timeout=60
+        ) as http,
+    ):
+        response = http.get("/queue?name=q").raise_for_status()
+        cookie, *attributes = response.headers["set-cookie"].split("; ")
+        assert ("Secure" in attributes) == is_secure
+        response = http.post(
+            "/queue/pause?name=q",
+            headers={"origin": "https://queues.test", "cookie": cookie},
+            data={"csrf_token": cookie.partition("=")[2]},
+        )
+        # A relative location keeps the browser on HTTPS.
+        assert response.headers["location"].startswith("/queue?name=q")
+    assert client.resume_queue("q")
+
+
+@pytest.mark.slow
 def test_starts_with_a_password_during_an_outage():
     with running(*PGQ, "web", "--port=0", PGQ_DSN=UNREACHABLE, PGQ_WEB_PASSWORD="secret") as url:
         assert get(url).status_code == 401

@@ -91,9 +91,9 @@ def test_an_action_with_a_repeated_name_changes_nothing(web, client):
 @pytest.mark.parametrize(
     ("key", "values"),
     [
-        ("older_than", {"1": "1s", "0": "0s", "1:30": "90min", "1m": "1min", "1 mon": "30d"}),
-        ("newer_than", {"1.5": "1.5s", "2 hours": "2h", "1us": "0.000001s", "P1Y": "8766h"}),
-        ("ended_within", {"2": "2s", "1h30m": "90min"}),
+        ("older_than", {"0": "0s", "1:30:00": "90min", "1m": "1min", "30 days": "30d"}),
+        ("newer_than", {"1.5 sec": "1.5s", "2 hours": "2h", "1us": "0.000001s", "P1W": "7d"}),
+        ("ended_within", {"2 s": "2s", "1h30m": "90min"}),
         ("ids", {"#1, 02": "1,2"}),
     ],
 )
@@ -139,6 +139,9 @@ def test_a_chip_removes_only_its_argument(web):
 def test_an_invalid_value_is_shown_as_it_was_given(web):
     for key, value in [
         ("older_than", "soon"),
+        ("older_than", "15"),
+        ("newer_than", "1,5h"),
+        ("ended_within", "1:30"),
         ("older_than", "infinity"),
         ("older_than", "100000000years"),
         ("ids", "x"),

@@ -39,6 +39,24 @@ def test_prefix_password_and_token_in_a_browser(serve, browser, client, database
             assert client.resume_queue("q")
 
 
+def test_a_form_is_corrected_under_a_prefix_of_fastapi(serve, page, client, database):
+    with closing(create_app(database, auth=lambda _: True)) as dashboard:
+        app = FastAPI()
+        app.mount("/ops/queues", dashboard)
+        url = serve(app) + "/ops/queues"
+        browse_and_pause(page, url, client)
+        page.goto(url + "/queue/pause-until?name=q")
+        page.fill("[name=duration]", "15")
+        page.click("button:text('Pause queue')")
+        page.get_by_text("15 is ambiguous").wait_for()
+        back = page.get_by_role("link", name="Go back")
+        assert back.get_attribute("href") == "/ops/queues/queue?name=q"
+        page.fill("[name=duration]", "15 min")
+        page.click("button:text('Pause queue')")
+        page.get_by_role("button", name="Resume").wait_for()
+        assert client.resume_queue("q")
+
+
 def test_fastapi_middleware_applies_but_its_error_pages_do_not(database):
     app = FastAPI()
 

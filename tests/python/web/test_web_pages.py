@@ -44,7 +44,7 @@ def test_empty_states_and_invalid_parameters(web):
         ("/jobs?id=1", 404, "keep_done"),
         ("/jobs/" + "9" * 19, 400, "whole number"),
         ("/jobs?after=-1", 400, "whole number"),
-        ("/jobs?older_than=soon", 400, "must be an interval"),
+        ("/jobs?older_than=soon", 400, "is not a duration"),
         ('/jobs?payload_has=1,"queue":"q"', 400, "valid JSON"),
         ("/jobs?payload_has=1e9999999", 400, "valid JSON"),
         ("/matching/cancel", 400, "must not be empty"),

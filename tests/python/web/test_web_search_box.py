@@ -72,7 +72,7 @@ def test_a_wrong_search_keeps_its_text_and_says_why(web):
         ("error:a error_has:b", "more than once"),
         ("queue:mials", "Did you mean"),
         ("state:late", "state"),
-        ("older_than:soon", "must be an interval"),
+        ("older_than:soon", "is not a duration"),
         ("payload:{a}", "valid JSON"),
         ("payload:" + "[" * 3000, "valid JSON"),
     ]:

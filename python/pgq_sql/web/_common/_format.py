@@ -40,6 +40,11 @@ def limit(value: object) -> object:
     return "unlimited" if value == UNLIMITED else value
 
 
+def group_key(key: str) -> str:
+    """Quote a key that begins or ends with white space, which a page would not show."""
+    return key if key == key.strip() else f'"{key}"'
+
+
 def editable(value: object) -> str:
     """Format a setting for a field of a form, in a notation that the server accepts."""
     if isinstance(value, timedelta):
@@ -110,4 +115,13 @@ def json(text: str | None, length: int = MAX_JSON, command: str = "pgq job --jso
     return _JSON_TOKEN.sub(indent, text[:length]) + rest
 
 
-FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, count_of, headline, json]
+FILTERS: list[Callable[..., object]] = [
+    show,
+    limit,
+    group_key,
+    duration,
+    jobs,
+    count_of,
+    headline,
+    json,
+]

@@ -51,6 +51,9 @@ _MESSAGES = {
     "limits changed": "The limits were changed.",
     "group paused": "The group was paused.",
     "pause not extended": "Nothing was changed: the group is already paused for at least as long.",
+    "queue pause not extended": (
+        "Nothing was changed: the queue is already paused for at least as long."
+    ),
     "group resumed": "The group was resumed.",
     "group unblocked": "The group was unblocked.",
     "no change": "Nothing was changed.",

@@ -61,6 +61,7 @@ def render(
         starts_live=starts_live,
         url=partial(url, request),
         here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
+        entered=getattr(request.state, "form", {}),
         outcomes=list(messages(request.query_params.getlist("outcome"))),
     )
     return HTMLResponse(_show_controls(page), status)

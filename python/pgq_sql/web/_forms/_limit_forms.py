@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._sql_interface._options import UNLIMITED
 from .._common._format import editable, limit
+from .._common._input import WrongInput, interval
 from .._common._outcomes import Outcome
-from .._common._queries import Row, integer
+from .._common._queries import Row
 from .._common._render import render
+
+MAX_GROUP_RATE = 1_000_000
 
 
 @dataclass(frozen=True)
@@ -24,20 +27,27 @@ class Field:
     label: str
     explanation: str
     kind: Literal["number", "limit", "interval"]
+    most: int = 10_000
+    """The largest number that the server accepts."""
 
     def text(self, stored: object) -> str:
         """Return what the form shows for a stored value."""
         return editable(limit(stored) if self.kind == "limit" else stored)
 
     def value(self, text: str) -> int | str | None:
-        """Parse the user's text. The server parses intervals."""
-        if not text or self.kind == "interval":
-            return text or None
+        """Parse the user's text. An empty field is None."""
+        if not text:
+            return None
+        if self.kind == "interval":
+            return interval(self.label, text)
         if self.kind == "limit" and text.lower() == "unlimited":
             return UNLIMITED
-        if self.kind == "limit" and not text.isdigit():
-            raise HTTPException(400, f"{self.label} must be a whole number or unlimited.")
-        return integer(self.label, text)
+        if not (re.fullmatch(r"[0-9]{1,18}", text) and 1 <= int(text) <= self.most):
+            others = ", unlimited" if self.kind == "limit" else ""
+            raise WrongInput(
+                f"{self.label} must be a whole number from 1 to {self.most}{others} or empty."
+            )
+        return int(text)
 
 
 def show_form(

@@ -14,9 +14,9 @@ from .._common._outcomes import Outcome, Result
 from .._common._queries import Row, client_of, integer, select
 from .._common._render import render, url
 from .._forms._confirmation import ask
-from .._forms._limit_forms import Field, edits, saved, show_form
+from .._forms._limit_forms import MAX_GROUP_RATE, Field, edits, saved, show_form
 from .._forms._pause_form import entered_end
-from ._groups import find_group, named
+from ._groups import find_group, named, unfinished_jobs
 
 _LIMITS = {
     "group_limit": Field(
@@ -29,6 +29,7 @@ _LIMITS = {
         "Jobs of this group that can start per rate interval, or unlimited."
         " Empty uses the queue's group rate limit.",
         "limit",
+        MAX_GROUP_RATE,
     ),
     "rate_interval": Field(
         "Rate interval",
@@ -66,15 +67,23 @@ def _result(request: Request) -> Callable[..., Result]:
 
 
 def _confirm(request: Request, group: Row, details: Row, **texts: Any) -> Response:
-    subject = {"queue": group["queue"], "group": group["group_key"], **details}
+    subject = {"queue": group["queue"], "group": _format.group_key(group["group_key"]), **details}
     return ask(request, subject=subject, back=_back(request), **texts)
 
 
 def ask_pause(request: Request) -> Response:
-    """Show the form for the end of a pause."""
+    """Show the form for the end of a pause, with the number of jobs that it would stop."""
     group = find_group(request)
-    subject = {"queue": group["queue"], "group": group["group_key"]}
-    return render(request, "pause", live=False, kind="group", subject=subject, back=_back(request))
+    return render(
+        request,
+        "pause",
+        live=False,
+        kind="group",
+        subject={"queue": group["queue"], "group": _format.group_key(group["group_key"])},
+        group=group,
+        unfinished=unfinished_jobs(request),
+        back=_back(request),
+    )
 
 
 def pause(request: Request) -> Result:
@@ -95,7 +104,7 @@ def resume(request: Request) -> Result:
 def ask_limits(request: Request) -> Response:
     """Show the form for the limits of a group."""
     group = find_group(request)
-    name = f"group {group['group_key']} in {group['queue']}"
+    name = f"group {_format.group_key(group['group_key'])} in {group['queue']}"
     return show_form(request, name, _LIMITS, group, _back(request))
 
 

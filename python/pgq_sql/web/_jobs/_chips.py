@@ -3,16 +3,11 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from datetime import timedelta
 from typing import NamedTuple
 
-import psycopg
 from starlette.exceptions import HTTPException
-from starlette.requests import Request
 
-from ...errors import InvalidArgument
-from .._common import _format
-from .._common._queries import select
+from .._common._input import interval
 from . import _filter, _search_box
 
 _MAX_ARGUMENTS = 20
@@ -26,7 +21,7 @@ class Chip(NamedTuple):
     others: dict[str, str]
 
 
-def chips(request: Request, given: dict[str, str]) -> list[Chip]:
+def chips(given: dict[str, str]) -> list[Chip]:
     """Return the conditions of a filter. Each argument is one condition."""
     found = []
     for key, value in given.items():
@@ -34,21 +29,18 @@ def chips(request: Request, given: dict[str, str]) -> list[Chip]:
         if 0 < len(terms) <= _MAX_ARGUMENTS:
             found += [Chip(term, _filter.without_argument(given, name)) for name, term in terms]
         else:
-            term = _search_box.term(key, _as_read(request, key, value))
+            term = _search_box.term(key, _as_read(key, value))
             found.append(Chip(term, _filter.without(given, key)))
     return found
 
 
-def _as_read(request: Request, key: str, text: str) -> str:
+def _as_read(key: str, text: str) -> str:
     """Return the normal form of a value. An invalid value, which the page reports, is unchanged."""
     if key in _filter.JSON_KEYS:
         return text.strip()
-    with suppress(HTTPException, InvalidArgument, psycopg.DataError, OverflowError):
+    with suppress(HTTPException):
         if key in _filter.DURATION_KEYS:
-            # The server parses the text, as it does for the search. It reads "1" as one second.
-            source = "date_part('epoch', %(text)s::text::interval) seconds"
-            (row,) = select(request, ["seconds"], source, text=text)
-            return _format.editable(timedelta(seconds=row["seconds"])).replace(" ", "")
+            return interval(key, text, allow_zero=True).replace(" ", "")
         if key == "ids":
             return ",".join(map(str, _filter.job_ids(text))) or text
         if key == "parent_id":

@@ -13,6 +13,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ...errors import InvalidArgument
+from .._common._input import interval
 from .._common._queries import integer, select
 
 NO_ERROR = "(0 characters)"
@@ -145,6 +146,8 @@ def _parse(key: str, text: str) -> object:
         return job_ids(text)
     if key == "parent_id":
         return parent_id(text)
+    if key in DURATION_KEYS:
+        return interval(key, text, allow_zero=True)
     return "" if (key, text) == ("error_pattern", NO_ERROR) else text
 
 
