@@ -33191,6 +33191,8 @@ begin
       and (only_pattern is null or (
         -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
+          -- A whole message selects one variant of its pattern.
+          or only_pattern = _error_message(e.error)
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -34001,7 +34003,8 @@ $comment$;
 -- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
---         _sample_dead_by_error. Its role cannot call a private function.
+--         _sample_dead_by_error. Its role cannot call a private function. With the private
+--         key `_by_message`, `pattern` is the whole message.
 create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
 returns table (
   origin text,
@@ -34024,10 +34027,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter ? '_by_message';
   target queue;
   origin_ids bigint[];
   letter_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
 
@@ -34076,7 +34081,9 @@ begin
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
     count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
-  cross join lateral (select _error_group(d.error)) g (pattern)
+  cross join lateral (
+    select case when by_message then _error_message(d.error) else _error_group(d.error) end
+  ) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)
@@ -34108,7 +34115,8 @@ $comment$;
 -- Locks:  none.
 -- Raises: as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
---         _sample_retrying_by_error. Its role cannot call a private function.
+--         _sample_retrying_by_error. Its role cannot call a private function. With the private
+--         key `_by_message`, `pattern` is the whole message.
 create or replace function count_retrying_by_error(
   filter jsonb default '{}',
   bound integer default 1000
@@ -34133,10 +34141,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter ? '_by_message';
   queue_ids bigint[];
   ids bigint[];
   inexact_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
   if filter ? 'queue' then
@@ -34176,7 +34186,9 @@ begin
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
-      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      case when by_message then _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+        else _error_group(_retry_error(j.id, j.lease_until, j.last_error)) end as pattern,
+      count(*) as count,
       max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j
@@ -34407,7 +34419,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it.
+  selects retrying jobs, as `count_retrying_by_error` returns it. A whole message in place of the
+  pattern selects only the jobs with that message.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
 - `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
   letter, it counts from the death of its job.

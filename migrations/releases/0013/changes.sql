@@ -10077,6 +10077,8 @@ begin
       and (only_pattern is null or (
         -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
+          -- A whole message selects one variant of its pattern.
+          or only_pattern = _error_message(e.error)
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -12652,6 +12654,175 @@ begin
 end
 $$;
 
+create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  by_message constant boolean := filter ? '_by_message';
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  filter := _without_key(filter, '_by_message');
+  perform _check_job_filter(_without_key(filter, '_sample'));
+  perform _check_bound(bound);
+
+  -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
+  -- queues whose live jobs are read.
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    -- The queue's dead-letter queue, and the queue itself if it receives dead letters.
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+
+  if filter ? '_sample' then
+    return query
+    select * from _sample_dead_by_error(target.name, origin_ids, letter_queue_ids);
+    return;
+  end if;
+
+  -- 2. Read up to `bound` of the latest jobs of each of these queues.
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    -- A job without an origin is no dead letter. Queues can share a dead-letter queue, so if the
+    -- filter names a queue, the letter must come from that queue or be in it.
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  -- 3. Count by error pattern. The filter's other keys are tested only on the jobs that were read.
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  cross join lateral (
+    select case when by_message then _error_message(d.error) else _error_group(d.error) end
+  ) g (pattern)
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, g.pattern
+  order by 5 desc, 8 desc;
+end
+$$;
+
+create or replace function count_retrying_by_error(
+  filter jsonb default '{}',
+  bound integer default 1000
+)
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  by_message constant boolean := filter ? '_by_message';
+  queue_ids bigint[];
+  ids bigint[];
+  inexact_queue_ids bigint[];
+begin
+  filter := _without_key(filter, '_by_message');
+  perform _check_job_filter(_without_key(filter, '_sample'));
+  perform _check_bound(bound);
+  if filter ? 'queue' then
+    queue_ids := _queue_ids(filter ->> 'queue');
+  else
+    queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  if filter ? '_sample' then
+    return query select * from _sample_retrying_by_error(queue_ids);
+    return;
+  end if;
+
+  -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
+  select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
+    coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
+  into ids, inexact_queue_ids
+  from _scan_substates(queue_ids, bound, waits => false) s;
+
+  -- 2. Apply the filter's other keys. Its own `state` becomes also_state, so that a job must both
+  -- match that and be retrying.
+  if filter - 'queue' <> '{}' then
+    ids := array(
+      select s.job_id
+      from _scan_jobs(
+        filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
+      where s.matches);
+  end if;
+
+  -- 3. Count by queue and error pattern. The job with the highest id provides the example.
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    g.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      case when by_message then _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+        else _error_group(_retry_error(j.id, j.lease_until, j.last_error)) end as pattern,
+      count(*) as count,
+      max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
+      min(coalesce(_lease_end(j), j.run_at)) as next_run_at
+    from job j
+    where j.id = any (ids)
+    group by 1, 2
+  ) g
+  order by g.count desc, g.job_id desc;
+end
+$$;
+
 comment on function crashing_jobs is $comment$
 Returns the live jobs that have crashed three or more times in a row, as `max_crashes` counts.
 
@@ -14047,7 +14218,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it.
+  selects retrying jobs, as `count_retrying_by_error` returns it. A whole message in place of the
+  pattern selects only the jobs with that message.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
 - `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
   letter, it counts from the death of its job.

@@ -168,6 +168,8 @@ begin
       and (only_pattern is null or (
         -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
+          -- A whole message selects one variant of its pattern.
+          or only_pattern = _error_message(e.error)
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')

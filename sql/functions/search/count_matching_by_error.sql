@@ -4,7 +4,8 @@
 -- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
---         _sample_dead_by_error. Its role cannot call a private function.
+--         _sample_dead_by_error. Its role cannot call a private function. With the private
+--         key `_by_message`, `pattern` is the whole message.
 create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
 returns table (
   origin text,
@@ -27,10 +28,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter ? '_by_message';
   target queue;
   origin_ids bigint[];
   letter_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
 
@@ -79,7 +82,9 @@ begin
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
     count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
-  cross join lateral (select _error_group(d.error)) g (pattern)
+  cross join lateral (
+    select case when by_message then _error_message(d.error) else _error_group(d.error) end
+  ) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)

@@ -3,7 +3,8 @@
 -- Locks:  none.
 -- Raises: as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
---         _sample_retrying_by_error. Its role cannot call a private function.
+--         _sample_retrying_by_error. Its role cannot call a private function. With the private
+--         key `_by_message`, `pattern` is the whole message.
 create or replace function count_retrying_by_error(
   filter jsonb default '{}',
   bound integer default 1000
@@ -28,10 +29,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter ? '_by_message';
   queue_ids bigint[];
   ids bigint[];
   inexact_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
   if filter ? 'queue' then
@@ -71,7 +74,9 @@ begin
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
-      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      case when by_message then _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+        else _error_group(_retry_error(j.id, j.lease_until, j.last_error)) end as pattern,
+      count(*) as count,
       max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j

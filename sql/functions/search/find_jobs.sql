@@ -39,7 +39,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it.
+  selects retrying jobs, as `count_retrying_by_error` returns it. A whole message in place of the
+  pattern selects only the jobs with that message.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
 - `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
   letter, it counts from the death of its job.
