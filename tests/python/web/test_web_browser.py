@@ -153,6 +153,7 @@ def test_a_refresh_keeps_the_selection(page, url, client):
     refresh_until(page, "#job-4")
     client.suspend(1)
     refresh_until(page, "#selected:has-text('2 selected. The list has changed')")
+    expect(page.locator("#live")).to_have_text("Not live")
     page.click("text=Cancel selected")
     page.click("button:text('Cancel 2 jobs')")
     expect(page.locator("#outcomes")).to_have_text("2 jobs cancelled.")

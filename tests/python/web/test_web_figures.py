@@ -83,7 +83,7 @@ def test_exact_figures(page, url, conn, database):
     page.goto(url + "/retrying")
     page.click("text=Find similar")
     tabs = page.locator("nav.states a")
-    expect(tabs).to_have_text(["Dead jobs and letters 1,200", "Dead 1,200", "Retrying 1,500"])
+    expect(tabs).to_have_text(["Retrying 1,500", "Dead jobs and letters 1,200"])
 
 
 @pytest.mark.usefixtures("outage")
@@ -140,7 +140,7 @@ def test_only_a_small_history_is_counted(page, url, client, conn, monkeypatch):
     matching = _counts.matching
     monkeypatch.setattr(_counts, "matching", time_out_in_history)
     client.enqueue("small", 0)
-    for queue, count in {"medium": r"~[12]\d,000", "small": "~"}.items():
+    for queue, count in {"medium": r"~[12]\d,000", "small": r"^Done( ~[1-9].*)?$"}.items():
         page.goto(f"{url}/jobs?queue={queue}&state=dead")
         expect(page.locator("a[href*='state=done']")).to_contain_text(re.compile(count))
 

@@ -138,7 +138,7 @@ def test_the_dead_letters_with_one_error_can_be_replayed(web, client):
     client.alter_queue("q", dead_letter_queue="letters")
     for error in ("timeout", "timeout", "refused"):
         client.dead_letter_job(client.enqueue("q", error).job_id, error)
-    similar = follow(web.get("/dead"), r"/jobs\?queue=letters")
+    similar = follow(web.get("/dead"), r"/jobs\?queue=letters&amp;")
     assert submit(web, follow(similar, "/matching/replay"), "Replay 2 jobs").status_code == 200
     assert [job.payload for job in client.list_jobs(queue="q")] == ["timeout"] * 2
     assert "replay" not in web.get("/jobs?queue=q").text

@@ -58,7 +58,7 @@ def test_counts_and_tabs(web):
 @pytest.mark.usefixtures("jobs")
 def test_act_on_the_jobs_with_one_error(web, client, database):
     page = web.get("/retrying")
-    assert "no &lt;user&gt; 42" in page.text
+    assert "no &lt;user&gt; #" in page.text
     assert [all_pages(web, link) for link in links(page, "Find similar")] == [[2, 1], [4], [3]]
     submit(web, web.get(links(page, "Retry now")[0]), "Promote 2 jobs")
     submit(web, web.get(links(page, "Cancel")[1]), "Cancel 1 job")

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from markupsafe import Markup
 
@@ -71,6 +72,18 @@ def _moment(value: datetime) -> str:
     return Markup('<time datetime="{0}" title="{0}">{1}</time>').format(exact, text)
 
 
+def clock_time(value: datetime | None, zone: str | None) -> str:
+    """Format a time as a clock in `zone` shows it. The result names the zone that it is in."""
+    if value is None or value.year in (datetime.min.year, datetime.max.year):
+        return MISSING
+    try:
+        local = value.astimezone(ZoneInfo(zone) if zone else UTC)
+    except (ZoneInfoNotFoundError, ValueError, OSError):  # The server can know other zones.
+        local = value.astimezone(UTC)
+    seconds = f":{local:%S}" if local.second else ""
+    return f"{local:%a %Y-%m-%d %H:%M}{seconds} {local:%Z}"
+
+
 def duration(value: timedelta | None) -> str:
     """Format an interval approximately, in its largest unit."""
     if value is None:
@@ -117,6 +130,7 @@ def json(text: str | None, length: int = MAX_JSON, command: str = "pgq job --jso
 
 FILTERS: list[Callable[..., object]] = [
     show,
+    clock_time,
     limit,
     group_key,
     duration,

@@ -51,7 +51,8 @@ KEYS = {
     "parent_id": Key("parent", "id of the parent job"),
     "needs_task": Key("needs_task", "a task that the job may still run, even on failure"),
     "reason": Key("reason", "why the job died, such as expired"),
-    "error_pattern": Key("error_pattern", "pattern of an error group"),
+    "error_pattern": Key("error_pattern", "pattern of an error group, or a whole message"),
+    "letters_of": Key("letters_of", "the queue that dead letters come from"),
 }
 
 
@@ -151,8 +152,18 @@ def _parse(key: str, text: str) -> object:
     return "" if (key, text) == ("error_pattern", NO_ERROR) else text
 
 
+def _with_origin_in_payload(given: dict[str, str]) -> dict[str, str]:
+    """Replace `letters_of`. Unlike `payload_has`, it is allowed while payloads are hidden."""
+    if "payload_has" in given:
+        raise HTTPException(400, "Use either letters_of or payload_has.")
+    letter = {"schema": "pgq_sql.dead-letter.v1", "queue": given["letters_of"]}
+    return without(given, "letters_of") | {"payload_has": json.dumps(letter, ensure_ascii=False)}
+
+
 def as_json(request: Request, given: dict[str, str]) -> str:
     """Return the filter as JSON text. The server parses JSON values, so numbers remain exact."""
+    if "letters_of" in given:
+        given = _with_origin_in_payload(given)
     members = []
     for key, value in given.items():
         if key in JSON_KEYS:

@@ -53,11 +53,22 @@ function copySelection(fresh) {
   return selectedIds(fresh).length === ids.length;
 }
 
+// The button says "Live" only while the page follows the server.
+function showLive(obstacle) {
+  const live = select("#live");
+  live.textContent = obstacle ? "Not live" : "Live";
+  live.title = obstacle || "Refresh automatically";
+  live.classList.toggle("stalled", Boolean(obstacle));
+}
+
 // A row that moves is replaced. Returns the focus to its first link, never to one of its buttons.
 function updateMain(fresh) {
+  if (!getSelection().isCollapsed) return showLive("The page refreshes when no text is selected");
   if (!copySelection(fresh)) {
+    showLive("The page refreshes when no row is selected");
     return showSelection(select("main"), ". The list has changed; it refreshes when you select none.");
   }
+  showLive("");
   const link = document.activeElement.closest("tr")?.querySelector("a");
   update(select("main"), fresh);
   if (link && document.activeElement === document.body) {
@@ -77,7 +88,7 @@ async function refresh() {
   }
   document.title = page.title;
   update(select("header nav"), page.querySelector("header nav"));
-  if (getSelection().isCollapsed) updateMain(main);
+  updateMain(main);
   return "";
 }
 
@@ -86,6 +97,7 @@ async function poll() {
   if (!document.hidden && select("#live").ariaPressed === "true") {
     const problem = await refresh().catch(() => "The dashboard server is unreachable.");
     if (select("#banner").textContent !== problem) select("#banner").textContent = problem;
+    if (problem) showLive(problem);
   }
   // An expensive search repeats less often.
   const pause = select("#banner").textContent ? 0 : 10 * (performance.now() - start);
@@ -142,7 +154,11 @@ addEventListener("DOMContentLoaded", () => {
   select("#theme").onclick = switchTheme;
   const live = select("#live");
   if (live) {
-    live.onclick = () => (live.ariaPressed = live.ariaPressed !== "true");
+    live.onclick = () => {
+      live.ariaPressed = live.ariaPressed !== "true";
+      showLive("");
+    };
+    showLive(select("#banner").textContent);
     setTimeout(poll, REFRESH_MS);
   }
   if (select("#outcomes")) {
