@@ -396,7 +396,7 @@ set local pgq_install.added_functions = '{
 "_has_months(interval)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
 "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
 "_has_queued_jobs(bigint,text,timestamp with time zone)",
-"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)", "_has_succeeded(bigint)",
 "_has_successor(declared_schedule,timestamp with time zone)",
@@ -792,9 +792,9 @@ set local pgq_install.other_functions = '{
 "_give_key(bigint,text,bigint,timestamp with time zone,interval)",
 "_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
 "_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
-"_head_is_behind()", "_held_up(job)", "_history_partitions()", "_hold_back(bigint[])",
-"_idle_key(bigint)", "_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
-"_index_history(regclass)",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)", "_head_is_behind()",
+"_held_up(job)", "_history_partitions()", "_hold_back(bigint[])", "_idle_key(bigint)",
+"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)", "_index_history(regclass)",
 "_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
 "_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
@@ -5513,6 +5513,7 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
@@ -44913,8 +44914,17 @@ comment on function _parked_groups is 'Private: returns the groups of a queue in
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
 --         a recent start that the limit has counted is therefore evidence too. Other watermarks
 --         are not, because each sweep adds one.
+--         A sweep advances the watermark past the last claims of a worker that has ended, however
+--         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
+--         has the labels of those that did not stop cleanly.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+create or replace function _has_recent_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
 returns setof boolean
 language sql
 stable
@@ -44924,6 +44934,7 @@ as $$
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
       and m.busy
+      and ended_at is null
   ) or exists (
     select
     from (
@@ -44937,13 +44948,13 @@ as $$
     from lane l
     cross join _watermark(l.id) m
     where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since - interval '5 minutes'
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
       and m.head_id <> 0
       and not exists (select from job j where j.id = m.head_id offset 0)
   ) or exists (
     select
     from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock)
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
 $$;
 
 comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
@@ -46265,16 +46276,8 @@ declare
     select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
 begin
   return query
-  with delayed as materialized (
-    select q.name, b.waited,
-      -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
-      case
-        when served <> '{}' and _serves_queue(served, q.name) then true
-        when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
-          then true
-        when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
-        else not _no_idle_consumer(q.id)
-      end as attended
+  with waiting as materialized (
+    select q as target, q.id, q.name, b.waited, p.grace
     from queue q
     cross join lateral (
       select case when (select * from _has_group_limits(q.id))
@@ -46285,13 +46288,36 @@ begin
     cross join lateral (
       select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
     ) p (grace)
-    where q.current and not _is_paused(q.id, q.paused) and b.waited > p.grace
+    where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
+  ), unserved as materialized (
+    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
     'Start a worker for the queue, or check the queue names of the running workers.'
-  from delayed d
-  where not d.attended
+  from unserved d
+  cross join lateral (
+    select max(case when r.stopped then r.last_seen_at else r.silent_at end) as at,
+      array_agg(r.worker) filter (where not r.stopped) as silent
+    from worker_report r
+    where (r.stopped or r.silent_at < clock)
+      and r.last_seen_at < clock - d.grace
+      and _serves_queue(r.queues, d.name)
+  ) ended
+  -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+  where case
+    -- The recovery of a job restarts its wait, so the job of a silent worker counts at once.
+    when d.waited <= d.grace and (ended.silent is null or not exists (
+      select from _queue_lanes(d.id, clock) l, _first_jobs(l.id, l.tail, clock, 1) j
+      where coalesce(j.worker, (
+        select e.worker from job_error e where e.job_id = j.id order by e.number desc limit 1)
+      ) = any (ended.silent))) then false
+    when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
+    when (
+      select * from _has_recent_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+    ) then false
+    else _no_idle_consumer(d.id)
+  end
   order by d.name)
   union all
   (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
@@ -46311,7 +46337,7 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from delayed d where _serves_queue(w.queues, d.name))
+      and exists (select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
   end
   order by w.worker);
 

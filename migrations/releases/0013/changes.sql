@@ -4295,6 +4295,45 @@ language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
 
+create or replace function _has_recent_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
 create or replace function _has_succeeded(job_id bigint)
 returns boolean
 language plpgsql
@@ -6467,6 +6506,7 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
@@ -11829,6 +11869,100 @@ immutable
 return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
 
 comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
+
+create or replace function _worker_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  served constant text[] := array(
+    select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
+begin
+  return query
+  with waiting as materialized (
+    select q as target, q.id, q.name, b.waited, p.grace
+    from queue q
+    cross join lateral (
+      select case when (select * from _has_group_limits(q.id))
+        then (_backlog(q.id, 1, clock)).oldest_ready
+        else (select clock - min(r.since) from _ready_jobs(q.id, 1, clock) r) end
+      offset 0
+    ) b (waited)
+    cross join lateral (
+      select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
+    ) p (grace)
+    where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
+  ), unserved as materialized (
+    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
+  )
+  (select 'warning', 'no live worker', format('queue "%s"', d.name),
+    format('a job has been ready for %s', date_trunc('second', d.waited)),
+    'Start a worker for the queue, or check the queue names of the running workers.'
+  from unserved d
+  cross join lateral (
+    select max(case when r.stopped then r.last_seen_at else r.silent_at end) as at,
+      array_agg(r.worker) filter (where not r.stopped) as silent
+    from worker_report r
+    where (r.stopped or r.silent_at < clock)
+      and r.last_seen_at < clock - d.grace
+      and _serves_queue(r.queues, d.name)
+  ) ended
+  -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+  where case
+    -- The recovery of a job restarts its wait, so the job of a silent worker counts at once.
+    when d.waited <= d.grace and (ended.silent is null or not exists (
+      select from _queue_lanes(d.id, clock) l, _first_jobs(l.id, l.tail, clock, 1) j
+      where coalesce(j.worker, (
+        select e.worker from job_error e where e.job_id = j.id order by e.number desc limit 1)
+      ) = any (ended.silent))) then false
+    when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
+    when (
+      select * from _has_recent_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+    ) then false
+    else _no_idle_consumer(d.id)
+  end
+  order by d.name)
+  union all
+  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+    case w.state
+      when 'stalled' then w.problem
+      when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
+      else format('no job finished for %s while others are ready',
+        date_trunc('second', w.last_seen_at - w.busy_since))
+    end,
+    case w.state
+      when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
+      else 'Check its handlers and their timeouts, and restart the worker if they are blocked.'
+    end
+  from workers w
+  join worker_report r on r.instance = w.instance
+  where case w.state
+    when 'stalled' then true
+    when 'silent' then r.silent_at > clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
+      and exists (select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
+  end
+  order by w.worker);
+
+  return query
+  select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
+    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
+    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
+  from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
+  join queue q on q.id = o.queue_id and q.current
+  cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
+  where b.backlog > o.value::integer
+  order by q.name;
+end
+$$;
 
 create or replace function _write_limit_for(n integer, write_limit bigint)
 returns bigint

@@ -8,8 +8,17 @@
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
 --         a recent start that the limit has counted is therefore evidence too. Other watermarks
 --         are not, because each sweep adds one.
+--         A sweep advances the watermark past the last claims of a worker that has ended, however
+--         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
+--         has the labels of those that did not stop cleanly.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+create or replace function _has_recent_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
 returns setof boolean
 language sql
 stable
@@ -19,6 +28,7 @@ as $$
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
       and m.busy
+      and ended_at is null
   ) or exists (
     select
     from (
@@ -32,11 +42,11 @@ as $$
     from lane l
     cross join _watermark(l.id) m
     where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since - interval '5 minutes'
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
       and m.head_id <> 0
       and not exists (select from job j where j.id = m.head_id offset 0)
   ) or exists (
     select
     from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock)
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
 $$;

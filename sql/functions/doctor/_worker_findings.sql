@@ -22,16 +22,8 @@ declare
     select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
 begin
   return query
-  with delayed as materialized (
-    select q.name, b.waited,
-      -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
-      case
-        when served <> '{}' and _serves_queue(served, q.name) then true
-        when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
-          then true
-        when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
-        else not _no_idle_consumer(q.id)
-      end as attended
+  with waiting as materialized (
+    select q as target, q.id, q.name, b.waited, p.grace
     from queue q
     cross join lateral (
       select case when (select * from _has_group_limits(q.id))
@@ -42,13 +34,36 @@ begin
     cross join lateral (
       select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
     ) p (grace)
-    where q.current and not _is_paused(q.id, q.paused) and b.waited > p.grace
+    where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
+  ), unserved as materialized (
+    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
     'Start a worker for the queue, or check the queue names of the running workers.'
-  from delayed d
-  where not d.attended
+  from unserved d
+  cross join lateral (
+    select max(case when r.stopped then r.last_seen_at else r.silent_at end) as at,
+      array_agg(r.worker) filter (where not r.stopped) as silent
+    from worker_report r
+    where (r.stopped or r.silent_at < clock)
+      and r.last_seen_at < clock - d.grace
+      and _serves_queue(r.queues, d.name)
+  ) ended
+  -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+  where case
+    -- The recovery of a job restarts its wait, so the job of a silent worker counts at once.
+    when d.waited <= d.grace and (ended.silent is null or not exists (
+      select from _queue_lanes(d.id, clock) l, _first_jobs(l.id, l.tail, clock, 1) j
+      where coalesce(j.worker, (
+        select e.worker from job_error e where e.job_id = j.id order by e.number desc limit 1)
+      ) = any (ended.silent))) then false
+    when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
+    when (
+      select * from _has_recent_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+    ) then false
+    else _no_idle_consumer(d.id)
+  end
   order by d.name)
   union all
   (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
@@ -68,7 +83,7 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from delayed d where _serves_queue(w.queues, d.name))
+      and exists (select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
   end
   order by w.worker);
 

@@ -62,6 +62,7 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',

@@ -22,11 +22,12 @@ from support.postgres.round_trips import RoundTrips
 MAX_TRIPS = {
     "/": 8,
     "/queues": 7,
-    "/queue?name=q": 13,
+    "/queue?name=q": 14,
     "/group?queue=q&group_key=g": 7,
     "/tasks": 6,
     "/schedules": 5,
     "/workers": 4,
+    "/worker?name=w": 4,
     "/jobs": 17,
     "/jobs/{job_id}": 25,
     "/retrying": 6,

@@ -186,11 +186,12 @@ def test_stalled_workers_share_a_line(page, url, client, conn):
 
     page.goto(url)
     expect(page.locator("#health")).to_contain_text("backlog above threshold")
-    line = page.locator("#health details", has_text="stalled worker")
-    line.get_by_text("30 workers").click()
-    for text in ("a handler <b>hangs</b>", "Check its handlers", "was killed", "and 24 more"):
-        expect(line.get_by_text(text)).to_be_visible()
-    line.get_by_text("Show workers").click()
+    line = page.locator("#health > details", has_text="stalled worker")
+    line.get_by_text("stalled worker (30)").click()
+    expect(line.locator("details:visible")).to_have_count(30)
+    line.get_by_text("a handler <b>hangs</b>").click()
+    expect(line.get_by_text("Check its handlers")).to_be_visible()
+    line.get_by_text("Show workers").first.click()
     expect(page.locator("tbody tr")).to_have_count(30)
 
 

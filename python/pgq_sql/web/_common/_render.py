@@ -77,8 +77,12 @@ def _show_controls(page: str) -> str:
 
 
 def error_page(request: Request, status: int, message: str) -> Response:
-    """Return a page that shows `message`. After an outage, it loads the requested page."""
-    unreachable = status == HTTPStatus.SERVICE_UNAVAILABLE and request.method == "GET"
+    """Return a page that shows `message`. After an outage or a lock, it loads the requested page."""
+    is_temporary = status in (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT)
+    # An action by filter can be too costly in itself, so repeating its query may never help.
+    if status == HTTPStatus.GATEWAY_TIMEOUT and "/matching/" in request.url.path:
+        is_temporary, message = False, f"{message} Narrow the filter or try again."
+    unreachable = is_temporary and request.method == "GET"
     return render(
         request,
         "error",

@@ -48,6 +48,7 @@ def activity(request: Request, ready: Count, waiting: Count, queue: str | None =
     completed = show(sum(point.completed for point in points))
     failed = show(sum(point.retried + point.dead for point in points))
     wait = duration(next((p.avg_wait for p in points[::-1] if p.avg_wait is not None), None))
+    latest = f"latest mean wait over {show(step)}"
     per = f"per {show(step).removeprefix('1 ')}"
     backlog = chart("Backlog", str(ready), "ready", backlog="ready jobs")
     # The series has no samples of waiting jobs, so they get a figure of their own.
@@ -55,7 +56,7 @@ def activity(request: Request, ready: Count, waiting: Count, queue: str | None =
     charts = [
         chart("Throughput", completed, f"jobs in {show(length)}", completed=f"completed {per}"),
         backlog,
-        chart("Latency", wait, "latest mean wait", avg_wait="mean wait", avg_run="mean run"),
+        chart("Latency", wait, latest, avg_wait="mean wait", avg_run="mean run"),
         chart("Failures", failed, f"in {show(length)}", retried="retried", dead=f"dead {per}"),
     ]
     if any(_is_capped(point.backlog) for point in points):

@@ -1,4 +1,4 @@
-"""Prepares the findings of `doctor` for the overview: their lines, links and hidden parts.
+"""Prepares the findings of `doctor` for the pages: their lines, links and hidden parts.
 
 The columns of `doctor` are a public interface that cannot change. None has the queue, the task or
 the filter by itself, so this module takes them from the text of the subject, detail and hint.
@@ -9,10 +9,14 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
+from functools import partial
+from typing import get_args
 
 from starlette.requests import Request
 
 from ...models import Finding
+from ...words import Severity
+from .._common._queries import Row, client_of
 from .._common._render import url
 
 _FILTER = re.compile(r"\.find_jobs\((E?)'(.*)'\);$")
@@ -29,24 +33,42 @@ _STATES = {
 }
 """The findings about a queue whose hint has no filter, and the state of their jobs."""
 
+_CAUSES = ("no live worker", "stalled worker")
+_SYMPTOMS = ("backlog", "backlog above threshold", "backlog behind group")
 
-def health_lines(findings: list[Finding]) -> list[list[Finding]]:
-    """Return the findings of each line, in the given order.
 
-    All stalled workers share a line. A job that kills workers leaves one such finding for each
-    restart, and they would displace the other findings.
+def health(request: Request, queue: str | None = None) -> Row:
+    """Return the template values for the findings about one queue, or for all findings.
+
+    Findings with the same name and severity share a line, so that an outage of many queues or
+    workers does not displace the others.
     """
-    lines: list[list[Finding]] = []
-    stalled = [found for found in findings if found.finding == "stalled worker"]
-    for found in findings:
-        if found.finding != "stalled worker":
-            lines.append([found])
-        elif found is stalled[0]:
-            lines.append(stalled)
-    return lines
+    findings = client_of(request).doctor()
+    if queue is not None:
+        findings = _of_queue(request, findings, queue)
+    if request.state.hide_payloads:
+        findings = list(map(_without_hidden, findings))
+    lines: dict[tuple[str, str], list[Finding]] = {}
+    for found in sorted(findings, key=_rank):
+        lines.setdefault((found.severity, found.finding), []).append(found)
+    return {"lines": list(lines.values()), "link": partial(_jobs_link, request)}
 
 
-def without_hidden(found: Finding) -> Finding:
+def _of_queue(request: Request, findings: list[Finding], queue: str) -> list[Finding]:
+    """Keep the findings about a queue and its workers."""
+    subjects = {f'queue "{queue}"'}
+    if any(found.finding == "stalled worker" for found in findings):
+        subjects |= {f'worker "{one.worker}"' for one in client_of(request).list_workers(queue)}
+    return [found for found in findings if found.subject in subjects]
+
+
+def _rank(found: Finding) -> tuple[int, bool, bool]:
+    """Order by severity, and then put causes before their symptoms."""
+    severity = get_args(Severity).index(found.severity)
+    return severity, found.finding not in _CAUSES, found.finding in _SYMPTOMS
+
+
+def _without_hidden(found: Finding) -> Finding:
     """Remove the name of a task, and the DETAIL of a schedule's error, which can quote a row."""
     if found.finding == "schedule fails":
         return replace(found, detail=found.detail.partition(": ")[0])
@@ -54,7 +76,7 @@ def without_hidden(found: Finding) -> Finding:
     return replace(found, detail=re.sub(r'(?s)task ".*"', "task (hidden)", found.detail), hint=hint)
 
 
-def jobs_link(request: Request, found: Finding) -> str | None:
+def _jobs_link(request: Request, found: Finding) -> str | None:
     """Return the URL of the jobs that a finding concerns, or None if it concerns no jobs."""
     queue = found.subject.removeprefix('queue "').removesuffix('"')
     if found.finding == "jobs are dying":
