@@ -46337,7 +46337,8 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
+      and exists (
+        select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
   end
   order by w.worker);
 
