@@ -77,7 +77,7 @@ def _show_controls(page: str) -> str:
 
 
 def error_page(request: Request, status: int, message: str) -> Response:
-    """Return a page that shows `message`. After an outage or a lock, it loads the requested page."""
+    """Return a page that shows `message`. After an outage or lock, it loads the requested page."""
     is_temporary = status in (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT)
     # An action by filter can be too costly in itself, so repeating its query may never help.
     if status == HTTPStatus.GATEWAY_TIMEOUT and "/matching/" in request.url.path:
