@@ -695,8 +695,8 @@ set local pgq_install.added_functions = '{
 "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
-"announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
-"cancel(bigint,boolean)", "cancel_tree(bigint)",
+"announce_stop(bigint[],bigint[])", "begin_action(text)", "begin_step(bigint,bigint)",
+"blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
 "change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
 "child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
 "claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
@@ -708,7 +708,7 @@ set local pgq_install.added_functions = '{
 "dead_letter_many(bigint[],bigint[],text[])",
 "declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
 "discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
-"drop_queue(text,boolean)",
+"drop_queue(text,boolean)", "end_action(text,text)",
 "enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
 "enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
 "enqueue_outbox(text,text,jsonb,jsonb,jsonb)", "enqueue_tree(jsonb,integer,integer)",
@@ -870,8 +870,8 @@ set local pgq_install.added_relations = '{
 {last_sweep,7b75fa65f63fab22e8455ef62402d870}, {link,c1073faac5aacd48a75467a452fd22ab},
 {loose_end,190c85d7e65cffcaf8853c42ae939139}, {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086},
 {mark,e9c752d862ee5af858b3b465afc6c1b2}, {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
-{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {passed_over,3e84f3c72b916ef1d2cab6c8b14fa408},
-{passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {operator_action,48f6fb45616781a868dd38f3e9565f3b},
+{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,0accc439407b9b278f1db6d4b310a61b}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
 {queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
@@ -2997,6 +2997,20 @@ comment on column imported_job.old_id is 'Id of the job in the export.';
 comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
 comment on column imported_job.job_id is 'Id of the job here, or 0 if it was gone before a move.';
 
+-- operator_action: the recent actions of the dashboard, so that a repeated request changes nothing.
+create table operator_action (
+  key text collate "C" primary key,
+  began_at timestamptz not null,
+  outcome text
+);
+
+create index operator_action_age on operator_action (began_at);
+
+comment on table operator_action is 'Written and pruned by begin_action and end_action.';
+comment on column operator_action.key is 'Identifies a request and its repetitions.';
+comment on column operator_action.began_at is 'Time of the first request.';
+comment on column operator_action.outcome is 'What end_action has stored, or null until then.';
+
 -- moved_jobs: the old ids of the jobs that have moved to another shard, up to 10,000 in each row.
 create table moved_jobs (
   first_id bigint not null,
@@ -4001,6 +4015,8 @@ as $$
       ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
@@ -5629,6 +5645,8 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'begin_action(text)',
+    'end_action(text,text)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
@@ -5638,6 +5656,7 @@ begin
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'operator_action',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -37052,6 +37071,64 @@ $$;
 
 comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
 
+-- begin_action: records the key of an operator's request, or returns the outcome of an earlier one.
+--
+-- Locks:  the key's row of operator_action; expired rows, skipping locked ones.
+-- Raises: 22023 for a key that is null, empty or too long.
+-- Notes:  A router cannot put several calls in one transaction. The key is therefore committed
+--         before the action, which then runs at most once.
+create or replace function begin_action(key text)
+returns table (is_first boolean, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  expired_before constant timestamptz := _now() - interval '1 day';
+begin
+  perform _check_caller('begin_action');
+  if key is null or octet_length(key) not between 1 and 200 then
+    raise exception 'key must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  insert into operator_action (key, began_at) values (begin_action.key, _now())
+  on conflict do nothing;
+  is_first := found;
+  select a.outcome into outcome from operator_action a where a.key = begin_action.key;
+  -- Each action adds one row, so this limit keeps up with them.
+  delete from operator_action d where is_first and d.ctid = any (array(
+    select a.ctid from operator_action a
+    where a.began_at < expired_before
+    order by a.began_at
+    limit 100
+    for update skip locked));
+  return next;
+end
+$$;
+
+comment on function begin_action is $comment$
+Records the key of an operator's request, so that a repetition of the request changes nothing.
+
+Returns one row. If `is_first` is true, commit, apply the action and call `end_action`. Otherwise
+`outcome` is that of the first request, or null if that request has not ended.
+
+A key is kept for at least a day. Later actions then delete it.
+
+Arguments:
+  key: Identifies the request and its repetitions, in 1 to 200 bytes. It should not be guessable.
+
+Errors: 22023.
+
+Example:
+  select is_first, outcome from pgq_sql.begin_action('7f3a9c');
+  -- true | null
+$comment$;
+
 -- cancel: cancels a job, even if it is running.
 --
 -- Locks:  as _cancel_subtree.
@@ -37404,6 +37481,52 @@ Errors: 22023.
 Example:
   select pgq_sql.discard_done(job_id => 4);
   -- discarded
+$comment$;
+
+-- end_action: stores the outcome of an operator's request, or deletes its key.
+--
+-- Locks:  the key's row of operator_action.
+-- Raises: 22023 for a null key.
+create or replace function end_action(key text, outcome text default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('end_action');
+  perform _check_not_null('key', key);
+  if outcome is null then
+    delete from operator_action a where a.key = end_action.key and a.outcome is null;
+  else
+    update operator_action a set outcome = end_action.outcome
+    where a.key = end_action.key and a.outcome is null;
+  end if;
+  return found;
+end
+$$;
+
+comment on function end_action is $comment$
+Stores the outcome that `begin_action` returns for the repetitions of a request.
+
+Returns false and changes nothing if the key is unknown or already has an outcome.
+
+Arguments:
+  key: The key that was passed to `begin_action`.
+  outcome: Any text. Null deletes the key, so that a request that has failed can be repeated.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_action('7f3a9c');
+  select pgq_sql.end_action('7f3a9c', '2 cancelled');
+  select outcome from pgq_sql.begin_action('7f3a9c');
+  -- 2 cancelled
 $comment$;
 
 -- pause_children: suspends the children of a job.
@@ -39088,6 +39211,10 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('operator_action_pkey', 'operator_action', 'primary',
+      '(key)'),
+    ('operator_action_age', 'operator_action', 'plain',
+      '(began_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -39562,7 +39689,7 @@ as $$
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
           'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report']),
+          'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

@@ -34,7 +34,7 @@ FEATURES = {
     "Schedules": "schedule schedule_option schedule_owner schedule_declaration pruned_pause"
     " declared_schedule schedule_report",
     "Topics": "subscription remote_subscription",
-    "Monitoring": "worker_report queue_minute task_minute death_count",
+    "Monitoring": "worker_report queue_minute task_minute death_count operator_action",
     "Sweeps and failover": "last_sweep sweep_cursor epoch timeline lost_ids",
     "Imports and moves": "import_line import_id imported_job moved_jobs",
     "The installation": "access_grant routine",

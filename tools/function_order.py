@@ -17,6 +17,7 @@ TOOL_TASKS = {
         report_schedules min_client_version""",
     "Run steps in a worker": "fail_step begin_step restart_attempts rerun_for_children",
     "Forward and route jobs": "deliver_outbox set_remote_subscriptions",
+    "Apply an action once": "begin_action end_action",
     "Export metrics": "queue_metrics stall_metrics crashing_jobs",
 }
 """The functions that only workers and tools call, by task."""
@@ -24,8 +25,8 @@ TOOL_TASKS = {
 FOR_TOOLS = [name for names in TOOL_TASKS.values() for name in names.split()]
 
 TOOLS_NOTE = """\
-Workers, the outbox forwarder, the router and the metrics exporter make these calls. You need them
-only to write such a program yourself.
+Workers, the outbox forwarder, the router, the dashboard and the metrics exporter make these calls.
+You need them only to write such a program yourself.
 """
 
 

@@ -918,6 +918,14 @@ create table imported_job (
 
 create index imported_job_copy on imported_job (job_id);
 
+create table operator_action (
+  key text collate "C" primary key,
+  began_at timestamptz not null,
+  outcome text
+);
+
+create index operator_action_age on operator_action (began_at);
+
 create table moved_jobs (
   first_id bigint not null,
   last_id bigint primary key,

@@ -29,6 +29,7 @@ VALID = {
     "topic": "'a.b'",
     "name": "'s'",
     "application": "'a'",
+    "key": "'k'",
     "instance": "'i'",
     "schedules": """array['{"name": "s", "queue": "q", "cron": "@daily"}']::jsonb[]""",
     "external_id": "'e'",

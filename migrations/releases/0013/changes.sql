@@ -3259,6 +3259,10 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('operator_action_pkey', 'operator_action', 'primary',
+      '(key)'),
+    ('operator_action_age', 'operator_action', 'plain',
+      '(began_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -4990,6 +4994,8 @@ as $$
       ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
@@ -6622,6 +6628,8 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'begin_action(text)',
+    'end_action(text,text)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
@@ -6631,6 +6639,7 @@ begin
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'operator_action',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -10906,7 +10915,7 @@ as $$
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
           'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report']),
+          'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -12481,6 +12490,58 @@ Example:
   -- 1
 $comment$;
 
+create or replace function begin_action(key text)
+returns table (is_first boolean, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  expired_before constant timestamptz := _now() - interval '1 day';
+begin
+  perform _check_caller('begin_action');
+  if key is null or octet_length(key) not between 1 and 200 then
+    raise exception 'key must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  insert into operator_action (key, began_at) values (begin_action.key, _now())
+  on conflict do nothing;
+  is_first := found;
+  select a.outcome into outcome from operator_action a where a.key = begin_action.key;
+  -- Each action adds one row, so this limit keeps up with them.
+  delete from operator_action d where is_first and d.ctid = any (array(
+    select a.ctid from operator_action a
+    where a.began_at < expired_before
+    order by a.began_at
+    limit 100
+    for update skip locked));
+  return next;
+end
+$$;
+
+comment on function begin_action is $comment$
+Records the key of an operator's request, so that a repetition of the request changes nothing.
+
+Returns one row. If `is_first` is true, commit, apply the action and call `end_action`. Otherwise
+`outcome` is that of the first request, or null if that request has not ended.
+
+A key is kept for at least a day. Later actions then delete it.
+
+Arguments:
+  key: Identifies the request and its repetitions, in 1 to 200 bytes. It should not be guessable.
+
+Errors: 22023.
+
+Example:
+  select is_first, outcome from pgq_sql.begin_action('7f3a9c');
+  -- true | null
+$comment$;
+
 create or replace function begin_step(job_id bigint, token bigint)
 returns text
 language plpgsql
@@ -13632,6 +13693,48 @@ Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 Example:
   select pgq_sql.drop_queue('emails', force => true);
   -- 2
+$comment$;
+
+create or replace function end_action(key text, outcome text default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('end_action');
+  perform _check_not_null('key', key);
+  if outcome is null then
+    delete from operator_action a where a.key = end_action.key and a.outcome is null;
+  else
+    update operator_action a set outcome = end_action.outcome
+    where a.key = end_action.key and a.outcome is null;
+  end if;
+  return found;
+end
+$$;
+
+comment on function end_action is $comment$
+Stores the outcome that `begin_action` returns for the repetitions of a request.
+
+Returns false and changes nothing if the key is unknown or already has an outcome.
+
+Arguments:
+  key: The key that was passed to `begin_action`.
+  outcome: Any text. Null deletes the key, so that a request that has failed can be repeated.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_action('7f3a9c');
+  select pgq_sql.end_action('7f3a9c', '2 cancelled');
+  select outcome from pgq_sql.begin_action('7f3a9c');
+  -- 2 cancelled
 $comment$;
 
 create or replace function enqueue(
@@ -17540,6 +17643,8 @@ comment on table group_throttle is 'Usage of group rates. Written by claims.';
 
 comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
 
+comment on table operator_action is 'Written and pruned by begin_action and end_action.';
+
 comment on table schedule_report is 'Written and pruned by report_schedules.';
 
 comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
@@ -17600,6 +17705,12 @@ comment on column jobs.retry_max_delay is
 
 comment on column mark.lane_id is
   'Id of the lane, or a negative id for the cursor of a sweep.';
+
+comment on column operator_action.began_at is 'Time of the first request.';
+
+comment on column operator_action.key is 'Identifies a request and its repetitions.';
+
+comment on column operator_action.outcome is 'What end_action has stored, or null until then.';
 
 comment on column queues.retry_max_delay is
   'Maximum retry delay before jitter. It does not shorten a given retry_delay.';

@@ -75,4 +75,4 @@ begin
 end $$;
 
 -- At the next downgrade.
-drop table if exists imported_job, declared_schedule, schedule_report;
+drop table if exists imported_job, declared_schedule, schedule_report, operator_action;

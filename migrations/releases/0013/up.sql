@@ -41,6 +41,12 @@ create table if not exists schedule_report (
   first_seen_at timestamptz not null,
   silent_at timestamptz not null
 ) with (fillfactor = 50);
+create table if not exists operator_action (
+  key text collate "C" primary key,
+  began_at timestamptz not null,
+  outcome text
+);
+create index if not exists operator_action_age on operator_action (began_at);
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
@@ -49,7 +55,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on imported_job, declared_schedule, schedule_report to %s',
+      'grant select on imported_job, declared_schedule, schedule_report, operator_action to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

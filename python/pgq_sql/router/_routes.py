@@ -80,7 +80,7 @@ _CUSTOM: dict[str, Route] = {
     "export_jobs": One("_route_export(queues)"),
     "redrive_queue": One("_route_queue(dead_letter_queue)"),
     "run_schedule": One("(_schedule_shards(name))[1]"),
-    "next_runs": One("_route_any()"),
+    **_each("next_runs begin_action end_action", One("_route_any()")),
     "blocked_groups": Merge('order by r.queue collate "C", r.group_key collate "C", r.job_id'),
     "count_dead_by_error": Merge("order by r.count desc, r.job_id desc", queue="queue"),
     "count_dead_letters": Merge('order by r.origin collate "C"', queue="queue"),

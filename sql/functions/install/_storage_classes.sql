@@ -35,7 +35,7 @@ as $$
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
           'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report']),
+          'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

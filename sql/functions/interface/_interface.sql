@@ -88,6 +88,8 @@ as $$
       ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),

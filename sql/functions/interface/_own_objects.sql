@@ -178,6 +178,8 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'begin_action(text)',
+    'end_action(text,text)',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
@@ -187,6 +189,7 @@ begin
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'operator_action',
     'schedule_report',
     'stopped_attempt']);
 end

@@ -13,6 +13,8 @@ from support.guards import assert_lists
 # Methods without a SQL function.
 CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shard", "shard_client"}
 CLIENT_ONLY |= {"group_settings", "list_schedules"}
+# Only the dashboard calls these functions.
+SQL_ONLY = {"begin_action", "end_action"}
 
 
 def hints_of(name):
@@ -32,9 +34,8 @@ def methods():
 
 
 def test_every_function_is_a_method_and_the_reverse():
-    assert_lists(
-        "client/_async (then run `make sync`)", methods(), FUNCTIONS.keys() - {"pause_queue_until"}
-    )
+    expected = FUNCTIONS.keys() - {"pause_queue_until"} - SQL_ONLY
+    assert_lists("client/_async (then run `make sync`)", methods(), expected)
 
 
 def test_arguments_have_the_same_names():
@@ -76,4 +77,4 @@ def test_results_have_the_columns_of_their_function():
     found["wait_advice"] = ("poll_ms", "valid_ms")
     found["next_runs"] = ("run_at",)
     found["settle_and_claim"] = ("outcome", "ordinal", *fields(Job))
-    assert found == {name: function.columns for name, function in FUNCTIONS.items()}
+    assert found == {name: FUNCTIONS[name].columns for name in FUNCTIONS.keys() - SQL_ONLY}

@@ -102,15 +102,17 @@ def test_commands_and_dashboard_manage_a_group(cluster, web, client):
 
 
 def test_dashboard_changes_only_confirmed_jobs(web, client):
-    first, second, _ = (job.job_id for job in client.enqueue_many("q2", [1, 2, 3]))
+    _, second, _ = (job.job_id for job in client.enqueue_many("q2", [1, 2, 3]))
     client.suspend(second)
     page = web.get("/matching/cancel?queue=q2&state=ready")
     client.resume(second)
-    assert submit(web, page, "Cancel 2 jobs").status_code == 409
-    assert client.get_job(first).state == "ready"
+    for _ in range(2):
+        result = submit(web, page, "Cancel 2 jobs").text
+        assert "2 jobs cancelled. 1 job unchanged: not part of the confirmation" in result
+    assert client.get_job(second).state == "ready"
     page = web.get("/matching/cancel?state=ready")
     later = [client.enqueue(queue).job_id for queue in ("q0", "q2")]
-    submit(web, page, "Cancel 3 jobs")
+    submit(web, page, "Cancel 1 job")
     assert [job.job_id for job in client.find_jobs({"state": "ready"})] == later
 
 

@@ -128,6 +128,8 @@ CALLS = {
     "wait_begin": "wait_begin('idle')",
     "wait_advice": "wait_advice()",
     "wait_end": "wait_end('idle')",
+    "begin_action": "begin_action('k')",
+    "end_action": ["end_action('k')", "end_action('k', 'done')"],
     "report_schedules": "report_schedules('w', '{{q}}', '{{}}')",
     "report_worker": "report_worker('w', '{{q}}', counts => '{{\"q\": {{\"completed\": 1}}}}')",
     **{

@@ -21,7 +21,7 @@ OTHER_FUNCTIONS = {
     "change no job": "alter_queue pause_queue pause_queue_until resume_queue subscribe"
     " unsubscribe schedule"
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
-    " report_schedules"
+    " report_schedules begin_action end_action"
     " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
     " poll_queues wait_begin wait_end require_lease claim_delay_ms repair announce_stop"
     " poll_queues_expecting_commits wait_advice report_outage",

@@ -80,7 +80,9 @@ def test_a_job_that_took_the_place_of_a_confirmed_one_is_not_changed(web, client
     question = web.get("/matching/cancel?state=ready")
     client.resume(1)
     client.suspend(2)
-    assert submit(web, question, "Cancel 1 job").status_code == 409
+    result = submit(web, question, "Cancel 1 job").text
+    assert "no longer matching (#2)" in result
+    assert "not part of the confirmation (#1)" in result
     assert remaining(client) == [1, 2]
 
 
@@ -206,9 +208,9 @@ def test_run_a_schedule(web, client, conn):
     client.schedule("s", "q", cron="0 0 29 2 *", payload=7, overlap="skip")
     query = "select next_run_at from pgq_sql.schedules"
     before = conn.execute(query).fetchall()
-    question = web.get("/schedules/run?name=s")
+    question, other_tab = (web.get("/schedules/run?name=s") for _ in range(2))
     assert "1 job enqueued (#1)." in submit(web, question, "Run now").text
-    assert "is unfinished (#1)." in submit(web, question, "Run now").text
+    assert "is unfinished (#1)." in submit(web, other_tab, "Run now").text
     assert "cannot run now" in web.get("/schedules/run?name=s").text
     assert conn.execute(query).fetchall() == before
     job = client.get_job(1)

@@ -95,13 +95,11 @@ def test_an_action_changes_no_more_jobs_than_were_confirmed(web, client, monkeyp
     client.suspend(1)
     question = web.get("/matching/cancel?state=ready")
     client.resume(1)
-    assert submit(web, question, "Cancel 2 jobs").status_code == 409
-    assert remaining(client) == [1, 2, 3]
-
-    client.suspend(1)
     client.cancel(2)
     client.enqueue("q", 4)
-    assert "1 job cancelled. 1 job unchanged" in submit(web, question, "Cancel 2 jobs").text
+    result = submit(web, question, "Cancel 2 jobs").text
+    assert "1 job cancelled. 1 job unchanged: no longer matching (#2)." in result
+    assert "2 jobs unchanged: not part of the confirmation (#1, #4)." in result
     assert remaining(client) == [1, 4]
 
     monkeypatch.setattr(_changes, "BATCH", 1)
@@ -126,7 +124,8 @@ def test_dead_letters_can_be_redriven(web, client):
     assert "is now job 3" in web.get("/jobs/1").text
     question = web.get(re.search(r'"(/letters/.*?)"', web.get("/dead").text)[1])
     fail(client)
-    assert [submit(web, question, "Redrive 1 job").status_code for _ in range(2)] == [200, 409]
+    for _ in range(2):
+        assert "1 job redriven." in submit(web, question, "Redrive 1 job").text
     assert [client.queue_stats(name).ready for name in ("q", "letters")] == [1, 1]
 
 

@@ -112,9 +112,23 @@ async def rejection(auth: Auth, request: Request) -> Response | None:
 
 
 def csrf_token(request: Request) -> str:
-    """Return the token in the browser's cookie, or a new one. Servers share no state."""
-    token = request.cookies.get(COOKIE, "")
-    return token if re.fullmatch(r"[0-9a-f]{64}", token) else secrets.token_hex(32)
+    """Return the token for a page's forms: a secret, an underscore and a new id of the page.
+
+    The secret is the one in the browser's cookie, or a new one. Servers share no state.
+    """
+    secret = request.cookies.get(COOKIE, "")
+    if not re.fullmatch(r"[0-9a-f]{64}", secret):
+        secret = secrets.token_hex(32)
+    return f"{secret}_{secrets.token_hex(16)}"
+
+
+def _secret(token: str) -> str:
+    return token.partition("_")[0]
+
+
+def page_id(request: Request) -> str:
+    """Return the id of the page that sent the request's form, or nothing if it has none."""
+    return str(request.state.form.get("csrf_token", "")).partition("_")[2]
 
 
 def check_url(request: Request) -> None:
@@ -137,8 +151,8 @@ async def checked_form(request: Request) -> FormData:
         form = FormData([*parse_qsl(body.decode(), keep_blank_values=True, errors="strict")])
     except UnicodeDecodeError as error:
         raise HTTPException(400, "The form is not valid UTF-8.") from error
-    given = str(form.get("csrf_token", ""))
-    if not secrets.compare_digest(given.encode(), request.state.csrf_token.encode()):
+    given = _secret(str(form.get("csrf_token", "")))
+    if not secrets.compare_digest(given.encode(), _secret(request.state.csrf_token).encode()):
         raise HTTPException(403, "The CSRF token is missing or out of date. Reload the page.")
     return form
 
@@ -170,4 +184,5 @@ def with_headers(request: Request, send: Send) -> Send:
 def _cookie(request: Request) -> str:
     path = quote(request.scope.get("root_path") or "/", safe="/!$&'()*+,=:@")
     secure = "; Secure" if request.scope.get("scheme") == "https" else ""
-    return f"{COOKIE}={request.state.csrf_token}; Path={path}; HttpOnly; SameSite=Lax{secure}"
+    secret = _secret(request.state.csrf_token)
+    return f"{COOKIE}={secret}; Path={path}; HttpOnly; SameSite=Lax{secure}"

@@ -25,6 +25,8 @@ _TEMPLATES = Environment(
 )
 _TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
 _TEMPLATES.globals["died_at_crash_limit"] = died_at_crash_limit
+_NOT_PASSED_ON = dict.fromkeys(("outcome", "selected"))
+"""The parameters that apply to one page, and not to its links."""
 _MARKUP_OR_CONTROLS = re.compile(
     rf"(<textarea[^<]*|<[^>]*>)|(?![\t\n\r]){CONTROLS.pattern.removesuffix('+')}"
 )
@@ -60,7 +62,7 @@ def render(
         live=live,
         starts_live=starts_live,
         url=partial(url, request),
-        here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
+        here=lambda **changes: _query({**request.query_params, **_NOT_PASSED_ON, **changes}),
         entered=getattr(request.state, "form", {}),
         outcomes=list(messages(request.query_params.getlist("outcome"))),
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from itertools import accumulate, pairwise
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -12,6 +13,7 @@ from ..._db._conninfo import Connection
 from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ...client._internal import database_of
 from ...errors import translated
+from .._access._security import MAX_BODY_BYTES
 from .._common._format import jobs
 from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome, messages, summaries
@@ -19,13 +21,20 @@ from .._common._queries import client_of, integer
 from .._common._render import render
 from ._actions import JOB_ACTIONS
 
-_LISTED = 2000
-"""A form lists the ids of up to this many confirmed jobs. More might exceed its size limit."""
+_LISTED_BYTES = MAX_BODY_BYTES - 1024
+"""The space for the ids of the confirmed jobs. A form that needs more has only their number."""
 
 _MAX_DEPENDENTS = 1000
 """A dry run lists only this many cancelled dependents."""
 
 UNCHANGED = "No job was changed. Go back and confirm again."
+
+
+class Unconfirmed(HTTPException):
+    """An action was not applied, because it would have changed jobs that were not confirmed."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(409, f"{problem}. {UNCHANGED}")
 
 
 def ask(
@@ -94,8 +103,14 @@ def ask_about_jobs(
         dependents=bound + jobs(restored) if restored else "",
         terms=terms,
         notes=[*warnings, *messages(skipped), *notes],
-        fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
+        fields={**fields, "confirmed": _listed(ids)},
     )
+
+
+def _listed(ids: Sequence[int]) -> str:
+    """Return the differences between the sorted ids, which are much shorter than the ids."""
+    text = " ".join(str(high - low) for low, high in pairwise([0, *sorted(ids)]))
+    return text if len(text) <= _LISTED_BYTES else ""
 
 
 def confirmed_number(request: Request, name: str) -> int:
@@ -105,13 +120,14 @@ def confirmed_number(request: Request, name: str) -> int:
 
 def confirmed_ids(request: Request) -> set[int]:
     """Return the ids of the confirmed jobs, or none if the form does not list them."""
-    return {integer("confirmed", one) for one in request.state.form.get("confirmed", "").split()}
+    differences = request.state.form.get("confirmed", "").split()
+    return set(accumulate(integer("confirmed", one) for one in differences))
 
 
 def check_confirmed(
     request: Request, name: str, outcomes: Sequence[Outcome], named: int = 0
 ) -> None:
-    """Raise status 409 if an action changes jobs that the user did not confirm.
+    """Raise Unconfirmed if an action changes jobs that the user did not confirm.
 
     `named` is the number of jobs that the path names, which need no count in the form.
     """
@@ -123,7 +139,7 @@ def check_confirmed(
         problem = f"the action now also applies to {jobs(len(changed - listed))} that you did not"
     else:
         return
-    raise HTTPException(409, f"You confirmed {jobs(count)}, but {problem}. {UNCHANGED}")
+    raise Unconfirmed(f"You confirmed {jobs(count)}, but {problem}")
 
 
 def apply_checked(

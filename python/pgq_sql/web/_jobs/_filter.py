@@ -176,3 +176,9 @@ def as_json(request: Request, given: dict[str, str]) -> str:
         text = value if key in JSON_KEYS else json.dumps(_parse(key, value), ensure_ascii=False)
         members.append(f'"{key}": {text}')
     return "{" + ", ".join(members) + "}"
+
+
+def with_ids(job_filter: str, ids: list[int]) -> str:
+    """Add the key `ids` to a result of `as_json`. Parsing that text could round its numbers."""
+    members = filter(None, [job_filter[1:-1], f'"ids": {json.dumps(ids)}'])
+    return "{" + ", ".join(members) + "}"

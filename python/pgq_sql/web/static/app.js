@@ -146,6 +146,16 @@ addEventListener("click", ({ target }) => {
 // The browser restores the checkboxes of a page that the user returns to before this event.
 addEventListener("pageshow", () => showSelection(select("main")));
 
+// The server applies a form only once. The disabled button shows that the action is running.
+addEventListener("submit", ({ target, submitter }) => {
+  if (target.method === "post" && submitter) submitter.disabled = true;
+});
+
+// The browser can keep a button disabled on a page that the user returns to.
+addEventListener("pageshow", () => {
+  for (const button of document.querySelectorAll("[method=post] button")) button.disabled = false;
+});
+
 addEventListener("formdata", ({ formData }) => {
   for (const [name, value] of [...formData]) if (value === "") formData.delete(name);
 });

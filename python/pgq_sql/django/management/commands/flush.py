@@ -21,7 +21,7 @@ JOB_TABLES = """
     schedule schedule_option schedule_declaration schedule_owner worker_report attempt_start
     custom_lease group_setting group_throttle postponed_job job_step job_wait pruned_pause
     task_minute queue_pause crash_count follow_up passed_producer stopping_lease retry_state
-    stopped_attempt discarded_job imported_job
+    stopped_attempt discarded_job imported_job operator_action
 """.split()  # noqa: SIM905
 
 EXISTING = """
