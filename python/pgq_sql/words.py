@@ -20,6 +20,7 @@ JobAction: TypeAlias = Literal[
     "replay",
     "discard",
     "reconfigure",
+    "restore",
 ]
 Misfire: TypeAlias = Literal["skip", "one", "all"]
 Overlap: TypeAlias = Literal["allow", "skip"]

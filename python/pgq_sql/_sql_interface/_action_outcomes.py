@@ -10,10 +10,14 @@ ACTION_OUTCOMES = {
     "replay": "replayed",
     "discard": "discarded",
     "reconfigure": "reconfigured",
+    "restore": "restored",
 }
 
 RESTORED = "restored"
 """The outcome of a cancelled dependent that returns with a redriven job."""
 
-CHANGED = (*ACTION_OUTCOMES.values(), RESTORED)
+DEPENDENT_RESTORED = "dependent restored"
+"""The outcome of a cancelled dependent that returns with a restored job."""
+
+CHANGED = (*ACTION_OUTCOMES.values(), DEPENDENT_RESTORED)
 """The outcomes of jobs that an action has changed."""

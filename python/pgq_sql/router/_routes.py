@@ -109,6 +109,7 @@ _CUSTOM: dict[str, Route] = {
     "child_counts": Body("child_counts"),
     "doctor": Body("doctor"),
     "grant_access": Body("grant_access"),
+    "preview_cancel": Body("preview_cancel"),
     "publish": Body("publish"),
     "queue_series": Body("queue_series"),
     "repair": Body("repair"),

@@ -18,6 +18,7 @@ declare
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "reconfigure": ["ready", "scheduled", "waiting", "suspended", "running", "dead"],
+    "restore": ["cancelled"],
     "redrive": ["dead"],
     "replay": ["ready"],
     "discard": ["dead"]

@@ -25,7 +25,6 @@ declare
   member_jobs constant bigint[] := _member_jobs(members);
   changed bigint[];
   returned bigint[];
-  dependents bigint[];
 begin
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
@@ -39,23 +38,7 @@ begin
     left join unnest(members, member_jobs) m (id, member_job) using (id));
 
   if dry_run then
-    dependents := _cancelled_dependents(returned, _unpark_batch());
-    return query
-    with recursive blocked (id) as (
-      select u.id from unnest(dependents) u (id)
-      where exists (
-        select from link l
-        where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
-          and (not l.child or exists (
-            select from done_job x where x.id = u.id and x.restore_data ? 'on_dead' offset 0))
-        offset 0)
-      union
-      select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
-    )
-    select u.id, case when u.id not in (select b.id from blocked b)
-      then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
-    from unnest(dependents) u (id),
-      lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+    return query select * from _preview_dependents(returned);
   else
     return query
     select r.job_id, max(r.outcome) filter (where r.outcome not in ('shortened', 'unchanged'))

@@ -1,7 +1,7 @@
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _lock_and_cancel_batch, _change_queued_batch, _reconfigure_batch or
---         _change_dead_batch.
+-- Locks:  as _lock_and_cancel_batch, _change_queued_batch, _reconfigure_batch, _restore_batch
+--         or _change_dead_batch.
 -- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
 --         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
@@ -64,6 +64,10 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  -- A separate statement, so that the other actions take no lock on history.
+  if action = 'restore' and cursor is null then
+    max_id := (select max(d.id) from done_job d);
+  end if;
   if max_id - split_part(cursor, ':', 1)::bigint <= 1 and coalesce(earlier_matches, '') = '' then
     -- If that job does not match, the search would continue beyond the range.
     only_id := jsonb_build_object('ids', array[max_id]);
@@ -101,6 +105,8 @@ begin
     union all
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
+    select * from _restore_batch(selection, ids, dry_run) where action = 'restore'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action = 'discard'
     union all
@@ -121,6 +127,9 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
+`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
+jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
@@ -136,7 +145,7 @@ cursor that selects one id.
 
 Arguments:
   action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
-    `reconfigure`, or `replay` for dead letters.
+    `restore`, `reconfigure`, or `replay` for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`

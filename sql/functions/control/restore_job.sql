@@ -1,6 +1,6 @@
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _restore_cancelled_job and _defer_reviews.
+-- Locks:  the history row; as _restore_cancelled_job and _restore_dependents.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
 create or replace function restore_job(job_id bigint)
 returns text
@@ -25,9 +25,8 @@ begin
     return 'done';
   end if;
   outcome := _restore_cancelled_job(ended);
-  -- A redrive finds the jobs that were cancelled after this one only while this one is cancelled.
-  if outcome <> 'duplicate' and ended.restore_data ? 'cause' then
-    perform _defer_reviews(_cancelled_for(array[job_id]));
+  if outcome <> 'duplicate' then
+    perform _restore_dependents(array[job_id]);
   end if;
   return outcome;
 end
@@ -41,8 +40,10 @@ A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Maintenance then restores the jobs that were cancelled because of it. Any other job
-that had children or unmet dependencies is suspended until `resume`, and does not wait for them.
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
+
+The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a

@@ -1,4 +1,4 @@
--- _restore_dependents: calls _review_dependents for a redrive whose result omits the dependents.
+-- _restore_dependents: calls _review_dependents for a call whose result omits the dependents.
 --
 -- Locks:  as _review_dependents.
 -- Raises: the warning 01JQ1 if a job cannot return.
@@ -17,7 +17,7 @@ declare
     order by 1);
 begin
   if obstacles <> '{}' then
-    raise warning 'the redrive cannot restore every job that on_dead has cancelled'
+    raise warning 'cannot restore every job that on_dead has cancelled'
       using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
   end if;
 end

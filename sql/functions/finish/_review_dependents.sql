@@ -1,5 +1,5 @@
 -- _review_dependents: restores or deletes the jobs that on_dead has cancelled because of jobs that
--- the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.
+-- the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.
 --
 -- Locks:  as _review_cancelled_jobs.
 -- Raises: nothing.

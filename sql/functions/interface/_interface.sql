@@ -147,6 +147,7 @@ as $$
       ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),

@@ -282,6 +282,7 @@ def call_every_method(call, role, forever):
     tree = record("enqueue_tree", {"queue": "q", "children": [{"children": [leaf, {}]}, {}]})
     root = tree[0].job_id
     record("enqueue", "q", parent_id=root, depends_on=[tree[-1].job_id], on_dead="hold")
+    record("preview_cancel", [root])
     record("child_counts", [root, tree[1].job_id])
     record("pause_children", root)
     record("resume_children", root)

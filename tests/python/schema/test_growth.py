@@ -264,6 +264,7 @@ CALLS = {
     "explain_job": [by_worker("explain_job({waiting})"), by_worker("explain_job({parent})")],
     "job_links": "job_links({parent})",
     "child_results": "child_results({parent})",
+    "preview_cancel": "preview_cancel(array[{parent}])",
     "child_counts": "child_counts(array[{parent}])",
     "grant_access": "grant_access({role}, 'worker')",
     "revoke_access": "revoke_access({role}, 'worker')",

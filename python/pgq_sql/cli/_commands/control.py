@@ -146,9 +146,16 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
 def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     """Return cancelled jobs to their queues.
 
+    Also restore the dependents that were cancelled because of them.
     Exit with 1 if any job cannot be restored, such as one that is not cancelled or not in history.
     """
-    return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
+    client = ctx.client
+    found = [client.get_job(job_id) for job_id in job_ids]
+    cancelled = {job.job_id for job in found if job and job.state == "cancelled"}
+    results = call_for_each(client, "restore_job", job_ids)
+    # A dependent returns with an earlier job of the list, so its own call finds it live.
+    results |= {job_id: "restored" for job_id in cancelled if results[job_id] == "live"}
+    return _outcomes(results, "restored", "suspended")
 
 
 @command("admin")

@@ -259,7 +259,8 @@ class Controlling(BaseClient):
     async def restore_job(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Restored:
         """Return a cancelled job from history to its queue.
 
-        A job that had children or unmet dependencies is restored as 'suspended'.
+        A job that had children or unmet dependencies is restored as 'suspended'. The jobs that
+        `on_dead` has cancelled because of this one return too.
         """
         outcome: Restored = await self._value(conn, "restore_job", job_id=job_id)
         return outcome

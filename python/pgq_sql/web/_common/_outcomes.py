@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import get_args
 
-from ..._sql_interface._action_outcomes import CHANGED
+from ..._sql_interface._action_outcomes import CHANGED, DEPENDENT_RESTORED
 from ...words import State
 from ._format import jobs
 
@@ -36,6 +36,7 @@ _REASONS = {
 _MESSAGES = {
     **{outcome: f"{{jobs}} {outcome}." for outcome in CHANGED},
     **{outcome: f"{{jobs}} unchanged: {reason}{{ids}}." for outcome, reason in _REASONS.items()},
+    DEPENDENT_RESTORED: "{jobs} restored as well, to wait again{ids}.",
     "inserted": "{jobs} enqueued{ids}.",
     "existing": "No job enqueued: the dedup key or the queue's policy allows no second job{ids}.",
     "overlap": "No job enqueued: the previous job of the schedule is unfinished{ids}.",

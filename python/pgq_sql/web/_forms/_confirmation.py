@@ -10,22 +10,20 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._db._conninfo import Connection
-from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, CHANGED
+from ..._text._task_names import MAX_SHOWN
 from ...client._internal import database_of
 from ...errors import translated
 from .._access._security import MAX_BODY_BYTES
 from .._common._format import jobs
-from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome, messages, summaries
 from .._common._queries import client_of, integer
 from .._common._render import render
 from ._actions import JOB_ACTIONS
+from ._effects import PAYLOAD_LENGTH, effects_of, first_jobs
 
 _LISTED_BYTES = MAX_BODY_BYTES - 1024
 """The space for the ids of the confirmed jobs. A form that needs more has only their number."""
-
-_MAX_DEPENDENTS = 1000
-"""A dry run lists only this many cancelled dependents."""
 
 UNCHANGED = "No job was changed. Go back and confirm again."
 
@@ -51,8 +49,14 @@ def ask(
     needs_time: bool = False,
     dependents: str = "",
     terms: Sequence[str] = (),
+    job_ids: Sequence[int] = (),
 ) -> Response:
-    """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
+    """Return a confirmation page. Without a `button`, it explains why there is nothing to do.
+
+    The page shows the first of `job_ids`, or else the job that the path names.
+    """
+    if not job_ids and "job_id" in request.path_params:
+        job_ids = [int(request.path_params["job_id"])]
     return render(
         request,
         "confirm",
@@ -68,6 +72,10 @@ def ask(
         fields=fields or {},
         needs_time=needs_time,
         dependents=dependents,
+        jobs=first_jobs(request, job_ids),
+        total=len(job_ids),
+        task_length=MAX_SHOWN,
+        preview=PAYLOAD_LENGTH,
     )
 
 
@@ -85,22 +93,21 @@ def ask_about_jobs(
     """Return a confirmation page for the outcomes of a dry run. `terms` are those of its filter."""
     action, success = JOB_ACTIONS[name], ACTION_OUTCOMES[name]
     ids = [job_id for outcome, job_id in outcomes if outcome == success and job_id]
-    skipped = summaries(one for one in outcomes if one[0] not in (success, RESTORED))
+    skipped = summaries(one for one in outcomes if one[0] not in CHANGED)
     fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
-    button = f"{name.capitalize()} {jobs(len(ids))}"
-    restored = sum(outcome == RESTORED for outcome, _ in outcomes)
-    bound = "at least " if restored >= _MAX_DEPENDENTS else ""
+    effects = effects_of(request, name, ids, outcomes)
     warnings = [f"Warning: {text}" for text in request.state.server_warnings]
     return ask(
         request,
-        f"{button}?" if ids else f"No jobs to {name}",
+        f"{effects.button}?" if ids else f"No jobs to {name}",
         subject,
         back,
-        button=button if ids else None,
+        button=effects.button if ids else None,
         effect=effect or action.effect,
-        warning=f"{action.warning} {follow_up_warning(request, name, ids)}".strip(),
+        warning=effects.warning,
         needs_time=action.needs_time,
-        dependents=bound + jobs(restored) if restored else "",
+        dependents=effects.dependents,
+        job_ids=ids,
         terms=terms,
         notes=[*warnings, *messages(skipped), *notes],
         fields={**fields, "confirmed": _listed(ids)},

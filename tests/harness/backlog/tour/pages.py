@@ -128,5 +128,5 @@ class Browser:
         with timed(self.stage, "Retry now"):
             self._click(self._button("Retry now…", rare))
         with timed(self.stage, "confirming Retry now"):
-            self._click(self.page.get_by_role("button", name=f"Promote {rare.jobs} jobs"))
+            self._click(self.page.get_by_role("button", name=f"Retry {rare.jobs} jobs now"))
         check_jobs_run(self.stage, "Retry now", rare)

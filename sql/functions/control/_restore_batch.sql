@@ -1,0 +1,72 @@
+-- _restore_batch: restores those of the given cancelled jobs that still match a filter, and then
+-- the jobs that on_dead has cancelled because of them.
+--
+-- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
+--         _restore_cancelled_job and _review_dependents. None in a dry run.
+-- Raises: nothing.
+-- Notes:  A parent is older than its children, so in id order it returns before them.
+create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents bigint[];
+  candidate record;
+  ended done_job;
+  restored bigint[] := '{}'::bigint[];
+begin
+  if not dry_run then
+    parents := array(
+      select d.parent_id from done_job d where d.id = any (ids) order by d.id for update);
+    -- The lock keeps a parent from ending after the test below.
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+  ids := _still_matching(filter, ids);
+
+  for candidate in
+    select d as ended, d.dedup_key is not null
+      and row_number() over (partition by d.queue_id, d.dedup_key order by d.id) > 1 as repeats_key
+    from done_job d
+    where d.id = any (ids)
+    order by d.id
+  loop
+    ended := candidate.ended;
+    job_id := ended.id;
+    outcome := _restore_obstacle(ended, '{}');
+    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    if outcome = 'parent ended' and (ended.parent_id = any (restored)
+      or exists (select from job j where j.id = ended.parent_id))
+    then
+      outcome := case when _is_superseded(ended.id) then 'duplicate' end;
+    end if;
+    if outcome is null and dry_run then
+      outcome := case when candidate.repeats_key or _is_key_held(ended.queue_id, ended.dedup_key)
+        then 'duplicate' else 'restored' end;
+    elsif outcome is null then
+      outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
+    end if;
+    if outcome = 'restored' then
+      restored := array_append(restored, ended.id);
+    end if;
+    return next;
+  end loop;
+
+  if dry_run then
+    return query
+    select p.job_id, 'dependent restored'
+    from _preview_dependents(restored) p
+    where p.outcome = 'restored' and p.job_id <> all (ids);
+  else
+    return query
+    select r.job_id, 'dependent restored'
+    from _review_dependents(restored) r
+    where r.outcome = 'restored' and r.job_id <> all (ids);
+  end if;
+end
+$$;
