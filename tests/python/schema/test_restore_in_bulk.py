@@ -66,5 +66,5 @@ def test_preview_cancel_follows_on_dead(client):
         client.enqueue("q", depends_on=[1, 2], on_dead=on_dead)
     client.enqueue("q", depends_on=[3])
     client.enqueue("q", depends_on=[4])
-    found = {row.job_id: row.outcome for row in client.preview_cancel([1, 2, 99])}
+    found = client.preview_cancel([1, 2, 99])
     assert found == {1: "kept", 2: "deleted", 3: "dependent", 6: "dependent"}

@@ -104,7 +104,7 @@ def test_cancel_a_tree(web, client):
     assert "cannot be undone" not in question.text
     client.enqueue("q", parent_id=root)
     assert submit(web, question, "Cancel 4 jobs").status_code == 409
-    submit(web, web.get(f"/jobs/{middle}/cancel-subtree"), "Cancel 2 jobs")
+    submit(web, web.get(f"/jobs/{middle}/cancel-subtree"), "Cancel 2 jobs and 1 dependent")
     assert len(remaining(client)) == 3
     submit(web, web.get(f"/jobs/{root}/cancel-tree"), "Cancel 3 jobs")
     assert remaining(client) == []

@@ -56,6 +56,21 @@ def test_find_a_failed_job_redrive_it_and_see_it_finish(page, url, client):
     assert messages == []
 
 
+def test_cancel_a_job_and_restore_it(page, url, client):
+    client.alter_queue("q", keep_done=timedelta(days=1))
+    client.enqueue("q", {"to": MARKUP * 20}, headers={"task": "mail"})
+    client.enqueue("q", depends_on=[1])
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.goto(f"{url}/jobs/1")
+    page.click("text=Cancel…")
+    expect(page.locator("#jobs")).to_contain_text("#1 mail")
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    page.click("button:text('Cancel 1 job and 1 dependent')")
+    page.click("button:text('Restore')")
+    expect(page.get_by_role("status")).to_have_text("1 job restored.")
+    assert client.get_job(1).state == "ready"
+
+
 def test_reschedule_a_job(page, url, client):
     client.enqueue("q")
     page.goto(f"{url}/jobs/1")

@@ -115,7 +115,8 @@ def test_the_main_button_removes_what_holds_a_job_back(web, client):
 
 def test_discard_says_that_a_blocked_group_continues(web, client):
     client.alter_queue("q", dead_group="block", group_limit=1)
-    client.enqueue_many("q", [1, 2], group_key="g")
+    for _ in range(2):
+        client.enqueue("q", group_key="g")
     (job,) = client.claim("q", "w")
     client.dead_letter(job.job_id, job.token, "failed")
     assert main_buttons(web, 2) == ["Open blocking job"]

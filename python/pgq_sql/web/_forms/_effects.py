@@ -65,7 +65,7 @@ def effects_of(
 
 
 def _of_cancel(request: Request, ids: Sequence[int]) -> Effects:
-    counts = Counter(row.outcome for row in client_of(request).preview_cancel(ids))
+    counts = Counter(client_of(request).preview_cancel(ids).values())
     button, dependents = f"Cancel {jobs(len(ids))}", ""
     if count := counts["dependent"]:
         button += f" and {_bound(count)}{count:,} dependent{'' if count == 1 else 's'}"
