@@ -66,7 +66,7 @@ select is(pg_temp.take(), '', 'the dependents do not run');
 select is(restore_job(pg_temp.id('first')), 'restored', 'a dependency is restored');
 select is(
   restore_job(pg_temp.id('dependent')),
-  'restored', 'a dependent that kept its links waits again');
+  'live', 'a dependent that kept its links has returned with it');
 select is(pg_temp.take(), 'first', 'a held job waits for the restored job');
 select pg_temp.settle('ack', 'first');
 select is(pg_temp.take(), 'held dependent', 'both then run');

@@ -14,6 +14,7 @@ from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, t
 from .._operations.changes import (
     NO_CHANGE_NEEDED,
     call_for_each,
+    cancelled_among,
     change_matching,
     note_waiting_jobs,
 )
@@ -149,10 +150,8 @@ def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     Also restore the dependents that were cancelled because of them.
     Exit with 1 if any job cannot be restored, such as one that is not cancelled or not in history.
     """
-    client = ctx.client
-    found = [client.get_job(job_id) for job_id in job_ids]
-    cancelled = {job.job_id for job in found if job and job.state == "cancelled"}
-    results = call_for_each(client, "restore_job", job_ids)
+    cancelled = cancelled_among(ctx.client, job_ids)
+    results = call_for_each(ctx.client, "restore_job", job_ids)
     # A dependent returns with an earlier job of the list, so its own call finds it live.
     results |= {job_id: "restored" for job_id in cancelled if results[job_id] == "live"}
     return _outcomes(results, "restored", "suspended")
