@@ -423,8 +423,8 @@ set local pgq_install.added_functions = '{
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_is_due_soon(timestamp with time zone,timestamp with time zone)",
 "_is_frequent(schedule,timestamp with time zone)", "_is_held_back(queue,text)",
-"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
-"_is_maintained_by_others(bigint)", "_is_moving()",
+"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_key_held(bigint,text)",
+"_is_letter_link(boolean,text)", "_is_maintained_by_others(bigint)", "_is_moving()",
 "_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
 "_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
@@ -526,8 +526,8 @@ set local pgq_install.added_functions = '{
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
 "_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
 "_prepare_claim(text,text,integer,interval,bigint)", "_prepare_first_registration()",
-"_priority_of(bigint)", "_privilege_findings()", "_producer_clock(bigint)",
-"_producer_horizon(bigint,timestamp with time zone)",
+"_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
+"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
 "_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
 "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
@@ -581,10 +581,11 @@ set local pgq_install.added_functions = '{
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restart_period(declared_schedule,boolean,timestamp with time zone)",
-"_restore_cancelled_job(done_job)", "_restore_dependents(bigint[])", "_restore_links(bigint[])",
-"_restore_obstacle(done_job,bigint[])", "_restore_queue_lanes(bigint)",
-"_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
-"_retry_for_option(jsonb)", "_retry_formula(double precision,double precision)",
+"_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
+"_restore_dependents(bigint[])", "_restore_links(bigint[])", "_restore_obstacle(done_job,bigint[])",
+"_restore_queue_lanes(bigint)", "_retry_error(bigint,timestamp with time zone,text)",
+"_retry_findings(bigint[])", "_retry_for_option(jsonb)",
+"_retry_formula(double precision,double precision)",
 "_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
 "_retry_unparks(bigint,integer)", "_review_cancelled_job(bigint)",
 "_review_cancelled_jobs(bigint[],integer)", "_review_dependents(bigint[])",
@@ -726,7 +727,7 @@ set local pgq_install.added_functions = '{
 "pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
 "pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
 "pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
-"pop(text,integer)", "promote(bigint)",
+"pop(text,integer)", "preview_cancel(bigint[])", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_history(text,integer)", "purge_queue(text)", "queue_metrics()",
 "queue_series(text,interval,interval)", "queue_stats(text,integer)", "raise_epoch(bigint)",
@@ -4074,6 +4075,7 @@ as $$
       ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
@@ -5541,6 +5543,7 @@ begin
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
     '_is_frequent(schedule,timestamp with time zone)',
+    '_is_key_held(bigint,text)',
     '_is_maintained_by_others(bigint)',
     '_is_moving()',
     '_is_open_to_public()',
@@ -5586,6 +5589,7 @@ begin
     '_postpone(bigint[],bigint[],text[])',
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
+    '_preview_dependents(bigint[])',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
@@ -5598,6 +5602,7 @@ begin
     '_release_advice_lock()',
     '_reserve_writes(integer)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
+    '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
     '_restore_dependents(bigint[])',
     '_restore_obstacle(done_job,bigint[])',
@@ -5647,6 +5652,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'begin_action(text)',
     'end_action(text,text)',
+    'preview_cancel(bigint[])',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
@@ -14618,6 +14624,32 @@ $$;
 
 comment on function _inherit_delay is 'Private: gives a replacement without a run time the delay of the slot holder it replaced.';
 
+-- _is_key_held: returns whether _resolve_key would find a job that holds a dedup key, for a caller
+-- that neither replaces it nor has a window. Returns false for a null key.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_key_held(queue_id bigint, key text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return key is not null and exists (
+    select from queue q, _key_row(queue_id, key) k
+    where q.id = queue_id and q.current and coalesce(k.until > _now(), _can_run(k.job_id)
+      and not (_policy_frees_key_on_claim(q.policy) and _was_claimed(k.job_id))));
+end
+$$;
+
+comment on function _is_key_held is 'Private: returns whether _resolve_key would find a job that holds a dedup key, for a caller that neither replaces it nor has a window. Returns false for a null key.';
+
 -- _jobs_with_external_id: returns the jobs of all queues that an external id names or has named.
 --
 -- Locks:  none.
@@ -16626,6 +16658,49 @@ stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
 
 comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
+
+-- _preview_dependents: returns the outcomes that the jobs which on_dead has cancelled would have if
+-- the given jobs returned. It lists one batch.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The outcome is null for a job that has another failed prerequisite.
+create or replace function _preview_dependents(returned bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- A restore can be given both a job and its dependent.
+  dependents constant bigint[] := array(
+    select d.id from unnest(_cancelled_dependents(returned, _unpark_batch())) d (id)
+    where d.id <> all (returned));
+begin
+  return query
+  with recursive blocked (id) as (
+    select u.id from unnest(dependents) u (id)
+    where exists (
+      select from link l
+      where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
+        and (not l.child or exists (
+          select from done_job x where x.id = u.id and x.restore_data ? 'on_dead' offset 0))
+      offset 0)
+    union
+    select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
+  )
+  select u.id, case when u.id not in (select b.id from blocked b)
+    then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
+  from unnest(dependents) u (id),
+    lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+end
+$$;
+
+comment on function _preview_dependents is 'Private: returns the outcomes that the jobs which on_dead has cancelled would have if the given jobs returned. It lists one batch.';
 
 -- _record_link_outcome: records the outcome of ended jobs in their links and unparks dependents.
 -- ids must ascend; results and errors parallel ids.
@@ -19648,7 +19723,7 @@ $$;
 comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
 
 -- _review_dependents: restores or deletes the jobs that on_dead has cancelled because of jobs that
--- the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.
+-- the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.
 --
 -- Locks:  as _review_cancelled_jobs.
 -- Raises: nothing.
@@ -19665,7 +19740,7 @@ begin
 end
 $$;
 
-comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven or deleted. Returns the rows of _review_cancelled_jobs.';
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.';
 
 -- _review_next_dependents: reviews as many dependents of a deleted job as one maintenance task
 -- allows, beginning at first_id, and defers the others. Returns the number of links read.
@@ -29920,7 +29995,7 @@ $$;
 
 comment on function _replayed_id is 'Private: returns the id that the job of a dead letter had, or null if that is unknown.';
 
--- _restore_dependents: calls _review_dependents for a redrive whose result omits the dependents.
+-- _restore_dependents: calls _review_dependents for a call whose result omits the dependents.
 --
 -- Locks:  as _review_dependents.
 -- Raises: the warning 01JQ1 if a job cannot return.
@@ -29939,13 +30014,13 @@ declare
     order by 1);
 begin
   if obstacles <> '{}' then
-    raise warning 'the redrive cannot restore every job that on_dead has cancelled'
+    raise warning 'cannot restore every job that on_dead has cancelled'
       using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
   end if;
 end
 $$;
 
-comment on function _restore_dependents is 'Private: calls _review_dependents for a redrive whose result omits the dependents.';
+comment on function _restore_dependents is 'Private: calls _review_dependents for a call whose result omits the dependents.';
 
 -- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
 -- queue.
@@ -32212,6 +32287,65 @@ Errors: 22023.
 
 Example:
   select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
+$comment$;
+
+-- preview_cancel: returns what would become of jobs and their dependents after a cancellation.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+create or replace function preview_cancel(job_ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  with recursive given as (
+    select j.id, j.keep_done from job j where j.id = any (job_ids)
+  ), down (id) as (
+    select g.id from given g
+    union
+    select l.job_id
+    from down p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    -- Without on_dead, only a failed dependency cancels a job, as in _failed_dependency.
+    where coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+  )
+  select g.id, case when g.keep_done is null then 'deleted' else 'kept' end from given g
+  union all
+  (select w.id, 'dependent' from down w where w.id <> all (job_ids) limit _unpark_batch())
+  order by 1;
+end
+$$;
+
+comment on function preview_cancel is $comment$
+Returns what would become of live jobs and their dependents if the jobs were cancelled.
+
+Each given job that is live has the outcome `kept` if it could be restored during its `keep_done`,
+or else `deleted`. Up to 1,000 other jobs have the outcome `dependent`: `on_dead` would cancel them,
+because they wait for a given job, directly or through each other. The rows are in id order.
+
+Arguments:
+  job_ids: The jobs to cancel.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id from pgq_sql.preview_cancel(array[2]) where outcome = 'dependent';
+  -- 5
 $comment$;
 
 -- queue_stats: returns the statistics of a queue at a bounded cost.
@@ -36265,6 +36399,7 @@ declare
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "reconfigure": ["ready", "scheduled", "waiting", "suspended", "running", "dead"],
+    "restore": ["cancelled"],
     "redrive": ["dead"],
     "replay": ["ready"],
     "discard": ["dead"]
@@ -36899,7 +37034,6 @@ declare
   member_jobs constant bigint[] := _member_jobs(members);
   changed bigint[];
   returned bigint[];
-  dependents bigint[];
 begin
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
@@ -36913,23 +37047,7 @@ begin
     left join unnest(members, member_jobs) m (id, member_job) using (id));
 
   if dry_run then
-    dependents := _cancelled_dependents(returned, _unpark_batch());
-    return query
-    with recursive blocked (id) as (
-      select u.id from unnest(dependents) u (id)
-      where exists (
-        select from link l
-        where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
-          and (not l.child or exists (
-            select from done_job x where x.id = u.id and x.restore_data ? 'on_dead' offset 0))
-        offset 0)
-      union
-      select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
-    )
-    select u.id, case when u.id not in (select b.id from blocked b)
-      then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
-    from unnest(dependents) u (id),
-      lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+    return query select * from _preview_dependents(returned);
   else
     return query
     select r.job_id, max(r.outcome) filter (where r.outcome not in ('shortened', 'unchanged'))
@@ -36940,6 +37058,81 @@ end
 $$;
 
 comment on function _redrive_with_dependents is 'Private: redrives or replays a batch as _change_dead_batch does, and restores the jobs that on_dead has cancelled because of its jobs.';
+
+-- _restore_batch: restores those of the given cancelled jobs that still match a filter, and then
+-- the jobs that on_dead has cancelled because of them.
+--
+-- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
+--         _restore_cancelled_job and _review_dependents. None in a dry run.
+-- Raises: nothing.
+-- Notes:  A parent is older than its children, so in id order it returns before them.
+create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents bigint[];
+  candidate record;
+  ended done_job;
+  restored bigint[] := '{}'::bigint[];
+begin
+  if not dry_run then
+    parents := array(
+      select d.parent_id from done_job d where d.id = any (ids) order by d.id for update);
+    -- The lock keeps a parent from ending after the test below.
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+  ids := _still_matching(filter, ids);
+
+  for candidate in
+    select d as ended, d.dedup_key is not null
+      and row_number() over (partition by d.queue_id, d.dedup_key order by d.id) > 1 as repeats_key
+    from done_job d
+    where d.id = any (ids)
+    order by d.id
+  loop
+    ended := candidate.ended;
+    job_id := ended.id;
+    outcome := _restore_obstacle(ended, '{}');
+    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    if outcome = 'parent ended' and (ended.parent_id = any (restored)
+      or exists (select from job j where j.id = ended.parent_id))
+    then
+      outcome := case when _is_superseded(ended.id) then 'duplicate' end;
+    end if;
+    if outcome is null and dry_run then
+      outcome := case when candidate.repeats_key or _is_key_held(ended.queue_id, ended.dedup_key)
+        then 'duplicate' else 'restored' end;
+    elsif outcome is null then
+      outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
+    end if;
+    if outcome = 'restored' then
+      restored := array_append(restored, ended.id);
+    end if;
+    return next;
+  end loop;
+
+  if dry_run then
+    return query
+    select p.job_id, 'dependent restored'
+    from _preview_dependents(restored) p
+    where p.outcome = 'restored' and p.job_id <> all (ids);
+  else
+    return query
+    select r.job_id, 'dependent restored'
+    from _review_dependents(restored) r
+    where r.outcome = 'restored' and r.job_id <> all (ids);
+  end if;
+end
+$$;
+
+comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that on_dead has cancelled because of them.';
 
 -- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
 --
@@ -37229,8 +37422,8 @@ $comment$;
 
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _lock_and_cancel_batch, _change_queued_batch, _reconfigure_batch or
---         _change_dead_batch.
+-- Locks:  as _lock_and_cancel_batch, _change_queued_batch, _reconfigure_batch, _restore_batch
+--         or _change_dead_batch.
 -- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
 --         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
@@ -37293,6 +37486,10 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  -- A separate statement, so that the other actions take no lock on history.
+  if action = 'restore' and cursor is null then
+    max_id := (select max(d.id) from done_job d);
+  end if;
   if max_id - split_part(cursor, ':', 1)::bigint <= 1 and coalesce(earlier_matches, '') = '' then
     -- If that job does not match, the search would continue beyond the range.
     only_id := jsonb_build_object('ids', array[max_id]);
@@ -37330,6 +37527,8 @@ begin
     union all
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
+    select * from _restore_batch(selection, ids, dry_run) where action = 'restore'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action = 'discard'
     union all
@@ -37350,6 +37549,9 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 does. Those get the outcome `restored`, even if they are held for another failed job. The result
 lists about 1,000 of them, and omits those that are left to maintenance.
 
+`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
+jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
@@ -37365,7 +37567,7 @@ cursor that selects one id.
 
 Arguments:
   action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
-    `reconfigure`, or `replay` for dead letters.
+    `restore`, `reconfigure`, or `replay` for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
@@ -37849,7 +38051,7 @@ $comment$;
 
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _restore_cancelled_job and _defer_reviews.
+-- Locks:  the history row; as _restore_cancelled_job and _restore_dependents.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
 create or replace function restore_job(job_id bigint)
 returns text
@@ -37874,9 +38076,8 @@ begin
     return 'done';
   end if;
   outcome := _restore_cancelled_job(ended);
-  -- A redrive finds the jobs that were cancelled after this one only while this one is cancelled.
-  if outcome <> 'duplicate' and ended.restore_data ? 'cause' then
-    perform _defer_reviews(_cancelled_for(array[job_id]));
+  if outcome <> 'duplicate' then
+    perform _restore_dependents(array[job_id]);
   end if;
   return outcome;
 end
@@ -37890,8 +38091,10 @@ A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
 dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
-have returned. Maintenance then restores the jobs that were cancelled because of it. Any other job
-that had children or unmet dependencies is suspended until `resume`, and does not wait for them.
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
+
+The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
