@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select no_plan();
+select plan(41);
 select create_queue('q'), create_queue('r');
 
 -- One schedule of the queue q for each letter. Every tick counts.
