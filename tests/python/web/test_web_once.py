@@ -13,7 +13,8 @@ from support.integrations.web import submit
 from support.postgres.servers import wait_until
 
 WAITING = """select count(*) from pg_locks
-  where not granted and database = (select oid from pg_database where datname = current_database())"""
+  where not granted
+    and database = (select oid from pg_database where datname = current_database())"""
 
 
 def opened(dsn, **options):
