@@ -118,6 +118,16 @@ def test_corrected_limits_keep_the_change_of_another_user(web, client, conn):
     assert conn.execute(query).fetchall() == [(7, 3, timedelta(minutes=90))]
 
 
+def test_a_cleared_limit_stays_empty_in_a_returned_form(web, client, conn):
+    client.alter_queue("q", max_running=7)
+    entered = fields(web.get(QUEUE_LIMITS)) | {"max_running": "", "rate_limit": "many"}
+    # The page's script omits empty fields.
+    returned = web.post(QUEUE_LIMITS, data={name: text for name, text in entered.items() if text})
+    assert "were changed" in send(web, returned, rate_limit="3").text
+    query = "select max_running, rate_limit from pgq_sql.queues"
+    assert conn.execute(query).fetchall() == [(None, 3)]
+
+
 def test_a_shorter_pause_of_a_queue_is_reported(web):
     assert "Nothing was changed" not in send(web, web.get(PAUSES[0]), duration="2 hours").text
     page = send(web, web.get(PAUSES[0]), duration="5 minutes")
