@@ -21,6 +21,7 @@ from pgq_sql.metrics import QueueMetrics
 from pgq_sql.router._local import start_cluster
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.web import create_app
+from pgq_sql.web._forms._confirmation import check_confirmed
 from support.client.drivers import DRIVERS, KINDS
 from support.commands.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
 from support.install import install_methods
@@ -114,6 +115,20 @@ def test_dashboard_changes_only_confirmed_jobs(web, client):
     later = [client.enqueue(queue).job_id for queue in ("q0", "q2")]
     submit(web, page, "Cancel 1 job")
     assert [job.job_id for job in client.find_jobs({"state": "ready"})] == later
+
+
+def test_dashboard_leaves_a_job_that_begins_to_match_after_the_check(web, client, monkeypatch):
+    second = client.enqueue_many("q2", range(1002))[1].job_id
+    client.suspend(second)
+    page = web.get("/matching/cancel?queue=q2&state=ready")
+
+    def check_and_resume(*args, **options):
+        check_confirmed(*args, **options)
+        client.resume(second)
+
+    monkeypatch.setattr("pgq_sql.web._jobs._changes.check_confirmed", check_and_resume)
+    assert "1,001 jobs cancelled." in submit(web, page, "Cancel 1,001 jobs").text
+    assert client.get_job(second).state == "ready"
 
 
 def test_dashboard_actions_reach_every_shard(web, client):

@@ -83,6 +83,19 @@ def test_restore_selected_rows_and_matches(web, client, chain, path, button):
     assert run_all(client) == [1, 2, 3]
 
 
+def test_restore_reports_a_new_match_and_leaves_its_dependents(web, client, chain):
+    client.enqueue("q", headers={"task": "mail"})
+    client.cancel(4)
+    question = web.get("/matching/restore?task=mail")
+    client.cancel(1)
+    for _ in range(3):
+        assert client.claim("q", "w", n=10) == []
+    result = submit(web, question, "Restore 1 job").text
+    assert states(client) == ["cancelled", "cancelled", "cancelled", "ready"]
+    assert "restored as well" not in result
+    assert "1 job restored. 1 job unchanged: not part of the confirmation (#1)." in result
+
+
 def test_a_confirmation_hides_the_task_and_arguments(database, chain):
     with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
         page = web.get("/jobs/1/cancel").raise_for_status().text

@@ -8,12 +8,11 @@ from dataclasses import dataclass
 
 from starlette.requests import Request
 
-from ..._sql_interface._action_outcomes import DEPENDENT_RESTORED, RESTORED
 from .._common._format import jobs
 from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome
 from .._common._queries import TASK, Row, client_of, json_column, select
-from ._actions import JOB_ACTIONS
+from ._actions import JOB_ACTIONS, dependent_outcome
 
 PAYLOAD_LENGTH = 200
 _SHOWN = 5
@@ -50,13 +49,9 @@ def effects_of(
     warnings = [JOB_ACTIONS[name].warning, follow_up_warning(request, name, ids)]
     if name == "discard":
         warnings.append(_group_warning(request, ids))
-    returned, cause = (
-        (DEPENDENT_RESTORED, "the cancellation has ended")
-        if name == "restore"
-        else (RESTORED, "the failure has cancelled")
-    )
+    cause = "the cancellation has ended" if name == "restore" else "the failure has cancelled"
     dependents = ""
-    if count := sum(outcome == returned for outcome, _ in outcomes):
+    if count := sum(outcome == dependent_outcome(name) for outcome, _ in outcomes):
         dependents = (
             f"This also restores {_bound(count)}{jobs(count)} that {cause}."
             " A restored job waits for its dependencies again."
