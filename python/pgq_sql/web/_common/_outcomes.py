@@ -59,6 +59,8 @@ _MESSAGES = {
     "group unblocked": "The group was unblocked.",
     "no change": "Nothing was changed.",
 }
+_RETRYING_MESSAGES = _MESSAGES | {"promoted": "{jobs} now due for a retry."}
+"""For retrying jobs, the button of a promotion is "Retry now"."""
 
 
 @dataclass(frozen=True)
@@ -91,11 +93,15 @@ def summaries(outcomes: Iterable[Outcome], named: int = _NAMED) -> list[str]:
     ]
 
 
-def messages(texts: Iterable[str]) -> Iterator[str]:
-    """Turn summaries into sentences. Ignore other text, so that a link cannot supply a message."""
+def messages(texts: Iterable[str], state: str | None = None) -> Iterator[str]:
+    """Turn summaries into sentences. Ignore other text, so that a link cannot supply a message.
+
+    `state` is that of the jobs which the page lists.
+    """
+    sentences = _RETRYING_MESSAGES if state == "retrying" else _MESSAGES
     for text in texts:
         found = re.fullmatch(r"([0-9]{1,9}) ([a-z ]+)((?: #[0-9]{1,19})*)", text)
         if found and found[2] in _MESSAGES:
             count, ids = int(found[1]), found[3].split()
             named = f" ({', '.join(ids)}{', …' if count > len(ids) else ''})" if ids else ""
-            yield _MESSAGES[found[2]].format(jobs=jobs(count), ids=named)
+            yield sentences[found[2]].format(jobs=jobs(count), ids=named)

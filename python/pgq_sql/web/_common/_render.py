@@ -56,6 +56,7 @@ def render(
 
     If `starts_live` is false, the user must first turn that on.
     """
+    outcomes = messages(request.query_params.getlist("outcome"), request.query_params.get("state"))
     page = _TEMPLATES.get_template(f"{template}.html").render(
         values,
         request=request,
@@ -64,7 +65,7 @@ def render(
         url=partial(url, request),
         here=lambda **changes: _query({**request.query_params, **_NOT_PASSED_ON, **changes}),
         entered=getattr(request.state, "form", {}),
-        outcomes=list(messages(request.query_params.getlist("outcome"))),
+        outcomes=list(outcomes),
     )
     return HTMLResponse(_show_controls(page), status)
 
