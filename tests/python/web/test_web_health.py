@@ -4,6 +4,7 @@ import html
 import re
 from datetime import timedelta
 
+import psycopg
 import pytest
 from playwright.sync_api import expect
 from starlette.testclient import TestClient
@@ -122,6 +123,44 @@ def test_a_silent_worker_links_to_the_jobs_that_it_held(web, client, conn):
     assert listed() == held
     assert sorted(all_pages(web, link(web, "/worker?name=victim", "Show in Jobs"))) == held
     assert "No jobs found" in web.get("/worker?name=unknown").text
+
+
+def test_the_held_jobs_of_each_shard_are_listed_through_a_router(cluster):
+    held = []
+    for shard, queue in enumerate(("near", "far")):
+        cluster.place(queue, shard)
+        with psycopg.connect(cluster.shards[shard], autocommit=True) as conn:
+            for lease in ("1 s", "1 h"):
+                conn.execute("select pgq_sql.enqueue(%s)", [queue])
+                claim = "select job_id from pgq_sql.claim(%s, 'victim', visibility_timeout => %s)"
+                held += conn.execute(claim, [queue, lease]).fetchone()
+            advance(conn, 40)
+            conn.execute("select pgq_sql.sweep()")
+    with TestClient(create_app(cluster.dsn, auth=lambda _: True)) as web:
+        page = web.get("/worker?name=victim").text
+        assert re.findall(r'"Recovered">(.*?)<', page) == ["Yes", "Not yet"] * 2
+        assert sorted(all_pages(web, link(web, "/worker?name=victim", "Show in Jobs"))) == held
+
+
+def test_no_page_links_to_a_dropped_queue(web, client, conn):
+    client.alter_queue("q", keep_done=HOUR)
+    client.enqueue("q", max_attempts=1, group_key="g", headers={"task": "mail"})
+    (dead,) = hold(client, 1)
+    client.report_worker("victim", ["q"], options={"task_counts": {"q": {"mail": {"dead": 1}}}})
+    client.create_queue("parents", keep_done=HOUR)
+    parent = client.enqueue("parents").job_id
+    client.enqueue("q", parent_id=parent)
+    for queue in ("q", "parents"):
+        (job,) = client.claim(queue, "w")
+        client.ack(job.job_id, job.token)
+    advance(conn, 40)
+    client.sweep()
+    client.drop_queue("q", force=True)
+    for path in (f"/jobs/{dead}", f"/jobs/{parent}", "/worker?name=victim"):
+        page = web.get(path).raise_for_status().text
+        assert 'href="/queue?name=q"' not in page, path
+        assert "(dropped)" in page, path
+    assert "No tasks" in web.get("/tasks").text
 
 
 def test_the_errors_of_a_queue_without_dead_jobs_are_those_of_its_retries(web, client):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._common._queries import PAGE, integer, page_by_key, select
+from .._common._queries import PAGE, dropped_queues, integer, page_by_key, select
 from .._common._render import render
 
 # A job has the worker's lease until a sweep recovers it. After that, only its error history names
@@ -31,4 +31,5 @@ def held_jobs(request: Request) -> Response:
     after = integer("after", request.query_params.get("after", "0"))
     rows = select(request, _COLUMNS, _HELD, name=name, after=after, n=PAGE + 1)
     jobs, following = page_by_key(rows, "job_id")
-    return render(request, "held_jobs", worker=name, jobs=jobs, next=following)
+    dropped = dropped_queues(request, (job["queue"] for job in jobs))
+    return render(request, "held_jobs", worker=name, jobs=jobs, dropped=dropped, next=following)
