@@ -396,7 +396,7 @@ set local pgq_install.added_functions = '{
 "_has_months(interval)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
 "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
 "_has_queued_jobs(bigint,text,timestamp with time zone)",
-"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)", "_has_succeeded(bigint)",
 "_has_successor(declared_schedule,timestamp with time zone)",
@@ -687,6 +687,7 @@ set local pgq_install.added_functions = '{
 "_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
 "_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
 "_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
 "_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
 "_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
@@ -793,9 +794,9 @@ set local pgq_install.other_functions = '{
 "_give_key(bigint,text,bigint,timestamp with time zone,interval)",
 "_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
 "_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
-"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)", "_head_is_behind()",
-"_held_up(job)", "_history_partitions()", "_hold_back(bigint[])", "_idle_key(bigint)",
-"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)", "_index_history(regclass)",
+"_head_is_behind()", "_held_up(job)", "_history_partitions()", "_hold_back(bigint[])",
+"_idle_key(bigint)", "_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
+"_index_history(regclass)",
 "_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
 "_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
@@ -5531,7 +5532,6 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
-    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
@@ -5641,6 +5641,7 @@ begin
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
+    '_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -37319,7 +37320,7 @@ Errors: 22023.
 
 Example:
   select is_first, outcome from pgq_sql.begin_action('7f3a9c');
-  -- true | null
+  -- t | null
 $comment$;
 
 -- cancel: cancels a job, even if it is running.
@@ -45234,61 +45235,6 @@ $$;
 
 comment on function _parked_groups is 'Private: returns the groups of a queue in which jobs wait for a slot. since is when the first of these jobs was due.';
 
--- _has_recent_claims: returns one row, which is true if a consumer has claimed from the queue since
--- the given time, even one that does not call report_worker.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
---         whose job has ended since, or a valid lease.
---         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         a recent start that the limit has counted is therefore evidence too. Other watermarks
---         are not, because each sweep adds one.
---         A sweep advances the watermark past the last claims of a worker that has ended, however
---         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
---         has the labels of those that did not stop cleanly.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _has_recent_claims(
-  target queue,
-  since timestamptz,
-  clock timestamptz,
-  ended_at timestamptz,
-  silent text[]
-)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-      and ended_at is null
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > greatest(since - interval '5 minutes', ended_at)
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock and (j.worker = any (silent)) is not true)
-$$;
-
-comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
-
 -- _held_groups: returns the groups of a queue whose jobs have waited for 15 minutes while failing
 -- jobs held all their slots. job_id is the one that began to fail last.
 --
@@ -46582,6 +46528,61 @@ $$;
 
 comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
 
+-- _was_claimed_since: returns one row, which is true if a consumer has claimed from the queue since
+-- the given time, even one that does not call report_worker.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
+--         whose job has ended since, or a valid lease.
+--         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
+--         a recent start that the limit has counted is therefore evidence too. Other watermarks
+--         are not, because each sweep adds one.
+--         A sweep advances the watermark past the last claims of a worker that has ended, however
+--         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
+--         has the labels of those that did not stop cleanly.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _was_claimed_since(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
+comment on function _was_claimed_since is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
@@ -46644,7 +46645,7 @@ begin
       ) = any (ended.silent))) then false
     when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
     when (
-      select * from _has_recent_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+      select * from _was_claimed_since(d.target, clock - d.grace, clock, ended.at, ended.silent)
     ) then false
     else _no_idle_consumer(d.id)
   end
@@ -51805,6 +51806,38 @@ begin
 end
 $$;
 
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since - interval '5 minutes'
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
+$$;
+
 create or replace function _earlier_version(
   application text,
   queues text[],
@@ -53291,6 +53324,8 @@ comment on function _evaluate_group_heads is 'Private: evaluates the dependencie
 comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
 
 comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+
+comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
 
 comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
 

@@ -4365,45 +4365,6 @@ language sql
 stable
 return (current_setting(_setting_name('links'), true) <> '') is true;
 
-create or replace function _has_recent_claims(
-  target queue,
-  since timestamptz,
-  clock timestamptz,
-  ended_at timestamptz,
-  silent text[]
-)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-      and ended_at is null
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > greatest(since - interval '5 minutes', ended_at)
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock and (j.worker = any (silent)) is not true)
-$$;
-
 create or replace function _has_succeeded(job_id bigint)
 returns boolean
 language plpgsql
@@ -6600,7 +6561,6 @@ begin
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_has_failed(job)',
     '_has_months(interval)',
-    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
@@ -6710,6 +6670,7 @@ begin
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
+    '_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -12009,6 +11970,47 @@ begin
 end
 $$;
 
+create or replace function _was_claimed_since(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
+comment on function _was_claimed_since is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
 create or replace function _window_has_ended(queue_id bigint, key text)
 returns boolean
 language plpgsql
@@ -12114,7 +12116,7 @@ begin
       ) = any (ended.silent))) then false
     when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
     when (
-      select * from _has_recent_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+      select * from _was_claimed_since(d.target, clock - d.grace, clock, ended.at, ended.silent)
     ) then false
     else _no_idle_consumer(d.id)
   end
@@ -12719,7 +12721,7 @@ Errors: 22023.
 
 Example:
   select is_first, outcome from pgq_sql.begin_action('7f3a9c');
-  -- true | null
+  -- t | null
 $comment$;
 
 create or replace function begin_step(job_id bigint, token bigint)
@@ -18057,6 +18059,8 @@ comment on function _group_can_start is null;
 
 comment on function _has_given_retry_limit is null;
 
+comment on function _has_recent_claims is null;
+
 comment on function _limits_lock_key_0003 is null;
 
 comment on function _lock_jobs_to_recover is null;
@@ -18134,6 +18138,8 @@ drop function _expired_legacy_tables;
 drop function _group_can_start;
 
 drop function _has_given_retry_limit;
+
+drop function _has_recent_claims;
 
 drop function _limits_lock_key_0003;
 

@@ -53,5 +53,5 @@ Errors: 22023.
 
 Example:
   select is_first, outcome from pgq_sql.begin_action('7f3a9c');
-  -- true | null
+  -- t | null
 $comment$;

@@ -75,6 +75,7 @@ def test_results_have_the_columns_of_their_function():
     found["import_jobs"] = ("item", "count")
     found["pause_queue_until"] = found["pause_queue"]
     found["wait_advice"] = ("poll_ms", "valid_ms")
+    found["preview_cancel"] = ("job_id", "outcome")
     found["next_runs"] = ("run_at",)
     found["settle_and_claim"] = ("outcome", "ordinal", *fields(Job))
     assert found == {name: FUNCTIONS[name].columns for name in FUNCTIONS.keys() - SQL_ONLY}

@@ -54,7 +54,7 @@ INLINED = [
     "_has_parked_jobs",
     "_group_backlog",
     "_backlog_hint",
-    "_has_recent_claims",
+    "_was_claimed_since",
     "_queue_lanes",
     "_first_jobs",
     "_first_due_at",
