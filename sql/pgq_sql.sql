@@ -6784,7 +6784,10 @@ begin
   return (
     select count(*) filter (where s.token = token) = 1 and count(*) <= _max_refunded_stops()
     from stopping_lease s
-    where s.job_id = job_id and s.token between greatest(token - _max_refunded_stops(), 1) and token
+    -- A caller's token can be any number, and the subtraction must not overflow.
+    where s.job_id = job_id
+      and s.token between greatest(token, _max_refunded_stops() + 1) - _max_refunded_stops()
+        and token
   );
 end
 $$;
@@ -6808,7 +6811,7 @@ as $$
 #variable_conflict use_variable
 begin
   return exists (
-    select from stopping_lease s where s.job_id = job_id and s.token in (token, -token));
+    select from stopping_lease s where s.job_id = job_id and abs(s.token) = token);
 end
 $$;
 
@@ -37293,7 +37296,7 @@ begin
   insert into operator_action (key, began_at) values (begin_action.key, _now())
   on conflict do nothing;
   is_first := found;
-  select a.outcome into outcome from operator_action a where a.key = begin_action.key;
+  select a.outcome into outcome from operator_action a where a.key = begin_action.key collate "C";
   -- Each action adds one row, so this limit keeps up with them.
   delete from operator_action d where is_first and d.ctid = any (array(
     select a.ctid from operator_action a
@@ -37705,10 +37708,10 @@ begin
   perform _check_caller('end_action');
   perform _check_not_null('key', key);
   if outcome is null then
-    delete from operator_action a where a.key = end_action.key and a.outcome is null;
+    delete from operator_action a where a.key = end_action.key collate "C" and a.outcome is null;
   else
     update operator_action a set outcome = end_action.outcome
-    where a.key = end_action.key and a.outcome is null;
+    where a.key = end_action.key collate "C" and a.outcome is null;
   end if;
   return found;
 end

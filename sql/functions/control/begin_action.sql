@@ -26,7 +26,7 @@ begin
   insert into operator_action (key, began_at) values (begin_action.key, _now())
   on conflict do nothing;
   is_first := found;
-  select a.outcome into outcome from operator_action a where a.key = begin_action.key;
+  select a.outcome into outcome from operator_action a where a.key = begin_action.key collate "C";
   -- Each action adds one row, so this limit keeps up with them.
   delete from operator_action d where is_first and d.ctid = any (array(
     select a.ctid from operator_action a

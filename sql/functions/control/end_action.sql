@@ -17,10 +17,10 @@ begin
   perform _check_caller('end_action');
   perform _check_not_null('key', key);
   if outcome is null then
-    delete from operator_action a where a.key = end_action.key and a.outcome is null;
+    delete from operator_action a where a.key = end_action.key collate "C" and a.outcome is null;
   else
     update operator_action a set outcome = end_action.outcome
-    where a.key = end_action.key and a.outcome is null;
+    where a.key = end_action.key collate "C" and a.outcome is null;
   end if;
   return found;
 end

@@ -20,7 +20,10 @@ begin
   return (
     select count(*) filter (where s.token = token) = 1 and count(*) <= _max_refunded_stops()
     from stopping_lease s
-    where s.job_id = job_id and s.token between greatest(token - _max_refunded_stops(), 1) and token
+    -- A caller's token can be any number, and the subtraction must not overflow.
+    where s.job_id = job_id
+      and s.token between greatest(token, _max_refunded_stops() + 1) - _max_refunded_stops()
+        and token
   );
 end
 $$;

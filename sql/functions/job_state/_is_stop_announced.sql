@@ -15,6 +15,6 @@ as $$
 #variable_conflict use_variable
 begin
   return exists (
-    select from stopping_lease s where s.job_id = job_id and s.token in (token, -token));
+    select from stopping_lease s where s.job_id = job_id and abs(s.token) = token);
 end
 $$;

@@ -128,14 +128,14 @@ def test_a_dependency_returns(client, warnings, way):
     assert work(client) == "ab"
 
 
-def test_a_producer_is_warned_of_a_member_that_has_already_returned(client, warnings):
+def test_a_tree_whose_member_was_restored_is_not_superseded(client, warnings):
     ids = chain(client)
     client.dead_letter_job(ids["a"])
     assert work(client) == ""
     client.restore_job(ids["b"])
-    chain(client)
-    assert_warned(warnings, f"job {ids['b']} is a descendant of job {ids['c']}")
-    assert work(client) == "abc"
+    assert client.enqueue("q", "c", external_id="e").job_id == ids["c"]
+    client.redrive([ids["a"]])
+    assert (work(client), warnings) == ("abc", [])
 
 
 def test_a_tree_stays_superseded_after_an_import(client, empty_database):
