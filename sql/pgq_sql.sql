@@ -391,11 +391,12 @@ set local pgq_install.added_functions = '{
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_handle_failover()", "_has_failed(job)", "_has_given_retry_limit(bigint)",
-"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)",
-"_has_months(interval)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
-"_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
-"_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_handle_failover()",
+"_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
+"_has_failed(job)", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_months(interval)",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)", "_has_succeeded(bigint)",
@@ -687,7 +688,6 @@ set local pgq_install.added_functions = '{
 "_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
 "_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
 "_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
-"_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
 "_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
 "_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
@@ -5530,6 +5530,7 @@ begin
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_failed(job)',
     '_has_months(interval)',
     '_has_succeeded(bigint)',
@@ -5641,7 +5642,6 @@ begin
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
-    '_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -45238,6 +45238,61 @@ $$;
 
 comment on function _parked_groups is 'Private: returns the groups of a queue in which jobs wait for a slot. since is when the first of these jobs was due.';
 
+-- _has_evidence_of_claims: returns one row, which is true if a consumer has claimed from the queue
+-- since the given time, even one that does not call report_worker.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
+--         whose job has ended since, or a valid lease.
+--         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
+--         a recent start that the limit has counted is therefore evidence too. Other watermarks
+--         are not, because each sweep adds one.
+--         A sweep advances the watermark past the last claims of a worker that has ended, however
+--         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
+--         has the labels of those that did not stop cleanly.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _has_evidence_of_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
+comment on function _has_evidence_of_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
 -- _held_groups: returns the groups of a queue whose jobs have waited for 15 minutes while failing
 -- jobs held all their slots. job_id is the one that began to fail last.
 --
@@ -46531,61 +46586,6 @@ $$;
 
 comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
 
--- _was_claimed_since: returns one row, which is true if a consumer has claimed from the queue since
--- the given time, even one that does not call report_worker.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
---         whose job has ended since, or a valid lease.
---         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         a recent start that the limit has counted is therefore evidence too. Other watermarks
---         are not, because each sweep adds one.
---         A sweep advances the watermark past the last claims of a worker that has ended, however
---         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
---         has the labels of those that did not stop cleanly.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _was_claimed_since(
-  target queue,
-  since timestamptz,
-  clock timestamptz,
-  ended_at timestamptz,
-  silent text[]
-)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-      and ended_at is null
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > greatest(since - interval '5 minutes', ended_at)
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock and (j.worker = any (silent)) is not true)
-$$;
-
-comment on function _was_claimed_since is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
-
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
@@ -46648,7 +46648,8 @@ begin
       ) = any (ended.silent))) then false
     when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
     when (
-      select * from _was_claimed_since(d.target, clock - d.grace, clock, ended.at, ended.silent)
+      select *
+      from _has_evidence_of_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
     ) then false
     else _no_idle_consumer(d.id)
   end

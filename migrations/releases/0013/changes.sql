@@ -4343,6 +4343,47 @@ as $$
     or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
 $$;
 
+create or replace function _has_evidence_of_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
+comment on function _has_evidence_of_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
 create or replace function _has_failed(j job)
 returns boolean
 language sql
@@ -6562,6 +6603,7 @@ begin
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_failed(job)',
     '_has_months(interval)',
     '_has_succeeded(bigint)',
@@ -6673,7 +6715,6 @@ begin
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
     '_waits_for_job(bigint,bigint)',
-    '_was_claimed_since(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -11973,47 +12014,6 @@ begin
 end
 $$;
 
-create or replace function _was_claimed_since(
-  target queue,
-  since timestamptz,
-  clock timestamptz,
-  ended_at timestamptz,
-  silent text[]
-)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-      and ended_at is null
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > greatest(since - interval '5 minutes', ended_at)
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock and (j.worker = any (silent)) is not true)
-$$;
-
-comment on function _was_claimed_since is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
-
 create or replace function _window_has_ended(queue_id bigint, key text)
 returns boolean
 language plpgsql
@@ -12119,7 +12119,8 @@ begin
       ) = any (ended.silent))) then false
     when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
     when (
-      select * from _was_claimed_since(d.target, clock - d.grace, clock, ended.at, ended.silent)
+      select *
+      from _has_evidence_of_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
     ) then false
     else _no_idle_consumer(d.id)
   end

@@ -60,7 +60,8 @@ begin
       ) = any (ended.silent))) then false
     when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
     when (
-      select * from _was_claimed_since(d.target, clock - d.grace, clock, ended.at, ended.silent)
+      select *
+      from _has_evidence_of_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
     ) then false
     else _no_idle_consumer(d.id)
   end

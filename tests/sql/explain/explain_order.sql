@@ -32,7 +32,7 @@ select is(pg_temp.backlog(), 2, 'and is not part of the backlog');
 select pg_temp.later('1 hour');
 select is(pg_temp.backlog(), 3, 'until its lease expires');
 select ok(not claimed, 'an expired lease shows no consumer')
-from _find_queue('q') q, _now() clock, _was_claimed_since(q, clock, clock, null, null) claimed;
+from _find_queue('q') q, _now() clock, _has_evidence_of_claims(q, clock, clock, null, null) claimed;
 
 select enqueue('q', '"later"', delay => '1 hour');
 select is(detail, 'the job is not due', 'a delay is not described as a retry')

@@ -54,7 +54,7 @@ INLINED = [
     "_has_parked_jobs",
     "_group_backlog",
     "_backlog_hint",
-    "_was_claimed_since",
+    "_has_evidence_of_claims",
     "_queue_lanes",
     "_first_jobs",
     "_first_due_at",

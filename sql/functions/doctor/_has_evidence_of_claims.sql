@@ -1,5 +1,5 @@
--- _was_claimed_since: returns one row, which is true if a consumer has claimed from the queue since
--- the given time, even one that does not call report_worker.
+-- _has_evidence_of_claims: returns one row, which is true if a consumer has claimed from the queue
+-- since the given time, even one that does not call report_worker.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12,7 +12,7 @@
 --         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
 --         has the labels of those that did not stop cleanly.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _was_claimed_since(
+create or replace function _has_evidence_of_claims(
   target queue,
   since timestamptz,
   clock timestamptz,
