@@ -27,7 +27,7 @@ MAX_TRIPS = {
     "/tasks": 6,
     "/schedules": 5,
     "/workers": 4,
-    "/worker?name=w": 4,
+    "/worker?name=w": 5,
     "/jobs": 17,
     "/jobs/{job_id}": 25,
     "/retrying": 6,

@@ -97,14 +97,13 @@ def test_the_command_reopens_a_step(database, client, job):
 
 def test_the_page_reopens_a_step(database, client, job):
     with opened(database) as web:
-        question = web.get(REOPEN)
-        assert "currently running" in submit(web, question, "Reopen step").text
+        assert "currently running" in submit(web, web.get(REOPEN), "Reopen step").text
         client.dead_letter(1, job.token)
         assert REOPEN in web.get("/jobs/1").text
-        page = submit(web, question, "Reopen step").text
+        page = submit(web, web.get(REOPEN), "Reopen step").text
         assert "The step was reopened" in page
         assert "<b>ship</b>" not in page
-        assert "has no failed attempts" in submit(web, question, "Reopen step").text
+        assert "has no failed attempts" in submit(web, web.get(REOPEN), "Reopen step").text
         for name in ("", "x" * 201, "%00"):
             form = {"csrf_token": web.cookies["pgq_csrf"]}
             assert web.post(f"/jobs/1/reopen?name={name}", data=form).status_code == 400, name
