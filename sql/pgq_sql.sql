@@ -46121,13 +46121,14 @@ begin
   return query
   select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
     'the live workers that declare it have another definition than the one in force',
-    'Start one of them with --force-schedules. Keep the payload constant.'
+    'Start one of them with --force-schedules, or call declare_schedules with force => true. '
+      'Keep the payload constant.'
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   join declared_schedule d on d.schedule = s.name
   join schedule_report r on r.schedules ? s.name
   where r.silent_at > clock and isfinite(r.silent_at)
-  group by s.name, o.digest, d.schedule
+  group by s.name, o.digest, d
   -- The previous query reports workers that differ from each other.
   having count(distinct r.schedules ->> s.name) = 1
     and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')

@@ -237,6 +237,7 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
         f"pgq_sql.testing._transactions.{name}"
         for name in ("_callers_session", "_django", "_sqlalchemy")
     }
+    adapters.add("pgq_sql.testing._equality")  # and this one only for a typed task
     unimportable = [name for name in unimportable if name not in adapters]
     of_extras = re.compile(
         r"pgq_sql\.((celery|cli|django|tasks|_values|web)\b.*|demo|metrics|tracing)"
