@@ -115,3 +115,13 @@ def blocking_client(client: AsyncClient) -> Client:
         return blocking
     connector = LoopConnector(async_pool=pool, loop=running_loop())
     return blocking._with(blocking._database.through(connector))
+
+
+def time_zone_of(client: Client | AsyncClient) -> str | None:
+    """Return the time zone of the client's cron schedules that name none."""
+    return client._time_zone
+
+
+def set_time_zone(client: Client | AsyncClient, name: str | None) -> None:
+    """Set the time zone of the client's cron schedules that name none."""
+    client._time_zone = name

@@ -13,7 +13,7 @@ from django.utils.connection import ConnectionProxy
 
 from .._db._conninfo import with_login
 from ..client import AsyncClient, Client
-from ..client._internal import database_of, with_database
+from ..client._internal import database_of, set_time_zone, with_database
 from . import _settings
 from ._forks import must_avoid_django
 from ._test_isolation import autocommit_connection
@@ -74,7 +74,7 @@ class _FromSettings:
         if key != known:
             target = with_login(_settings.unchecked_conninfo(), _settings.backend_login())
             plain: Any = self._kind(target, schema=schema)
-            plain._time_zone = self._time_zone
+            set_time_zone(plain, self._time_zone)
             # An idle connection would keep the test runner from dropping the test database.
             database = database_of(plain).without_idle_connections(_settings.require_access)
             current = partial(_default_connection, self._kind, alias)

@@ -10,6 +10,7 @@ import typer
 from ..._text._durations import format_duration, with_forever
 from ..._text._task_names import shown_task
 from ...client import Client
+from ...client._internal import time_zone_of
 from ...errors import InvalidArgument
 from ...models import ScheduleState
 from ...words import Misfire, Overlap
@@ -220,7 +221,7 @@ def next_(
         row = _find(ctx.client, name)
         cron, every, timezone = row.cron, row.every, row.timezone
     if cron is not None and timezone is None:
-        timezone = ctx.client._time_zone
+        timezone = time_zone_of(ctx.client)
     runs = ctx.client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
     zone = _canonical_zone(timezone) if timezone else "UTC"
     rows = ((run, _local_time(run, zone)) for run in runs)

@@ -11,6 +11,7 @@ from ..._addon_support._metrics_directory import check_metrics_directory, create
 from ..._addon_support._task_registry import TaskRegistry, default_worker
 from ..._schema._install import SCHEMA
 from ...client import AsyncClient, Client
+from ...client._internal import set_time_zone
 from ...errors import InvalidArgument
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Schedule, Worker
@@ -314,7 +315,7 @@ def _create_worker(
         check_dsn(ctx.dsn)
         client = kind(ctx.target, schema=ctx.schema)
         if host := current_host.get():
-            client._time_zone = host.time_zone
+            set_time_zone(client, host.time_zone)
     else:
         # The handlers' module may have set PGQ_DSN, and that of --schedules still can.
         check_dsn(os.environ.get("PGQ_DSN", ""))
