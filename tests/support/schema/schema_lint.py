@@ -55,6 +55,7 @@ INLINED = [
     "_group_backlog",
     "_backlog_hint",
     "_has_evidence_of_claims",
+    "_has_recent_claims",  # retired
     "_queue_lanes",
     "_first_jobs",
     "_first_due_at",
