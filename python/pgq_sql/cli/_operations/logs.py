@@ -2,12 +2,15 @@
 
 import logging
 import sys
-from collections.abc import Iterator
+from functools import cache
 
 from ..._db._server_warnings import show_warning
 from ...worker._internal import django_is_ready, enable_loggers
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+
+# `getLogger` takes a lock, for which the handlers' threads would compete at every record.
+_logger_named = cache(logging.getLogger)
 
 
 def configure_logging(level: str, *, is_given: bool = False) -> None:
@@ -30,7 +33,10 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
 
 
 def _has_no_other_handler(record: logging.LogRecord) -> bool:
-    return all(isinstance(one, logging.NullHandler) for one in _handlers_below_root(record))
+    for handler in _handlers_below_root(record):
+        if not isinstance(handler, logging.NullHandler):
+            return False
+    return True
 
 
 def _is_not_on_stderr(record: logging.LogRecord) -> bool:
@@ -38,15 +44,16 @@ def _is_not_on_stderr(record: logging.LogRecord) -> bool:
 
     That includes one with its own `emit`, because a second copy would show any text that it masks.
     """
-    return not any(
-        getattr(one, "stream", None) is sys.stderr and one.level <= record.levelno
-        for one in _handlers_below_root(record)
-        if not one.filters
-    )
+    for handler in _handlers_below_root(record):
+        is_on_stderr = getattr(handler, "stream", None) is sys.stderr
+        if is_on_stderr and handler.level <= record.levelno and not handler.filters:
+            return False
+    return True
 
 
-def _handlers_below_root(record: logging.LogRecord) -> Iterator[logging.Handler]:
-    logger = logging.getLogger(record.name)
+def _handlers_below_root(record: logging.LogRecord) -> list[logging.Handler]:
+    logger, handlers = _logger_named(record.name), []
     while logger.parent:
-        yield from logger.handlers
+        handlers += logger.handlers
         logger = logger.parent
+    return handlers
