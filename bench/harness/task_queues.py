@@ -17,7 +17,7 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from bench.harness import redis_server
-from bench.harness.contenders import our_schema
+from bench.harness.contenders import DEFAULTS, our_schema
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.server import ROOT, TIMEOUT, Server
 from bench.harness.task_apps.times import create_times
@@ -53,8 +53,7 @@ class TaskLibrary:
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
-SETTINGS = """, keep_done => '7 days', options => '{"retry_for": "1 day"}'"""
-CONFIGURED = replace(OURS, queue_settings=SETTINGS)
+DEFAULT = replace(OURS, queue_settings=DEFAULTS)
 TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
 DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)

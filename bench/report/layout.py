@@ -53,9 +53,14 @@ CONTESTS = [
 
 TABLES = {
     "commands": [Line(figure, "commands", figure) for figure in commands.UNITS],
+    "command_ratios": [
+        Line("Default settings", "commands", commands.NEAR_LIMIT.work, commands.ALONE),
+        Line("4 processes", "commands", commands.AGAINST_CELERY[0].work, "Celery"),
+        Line("4 processes, filter and JSON", "commands", commands.AGAINST_CELERY[1].work, "Celery"),
+    ],
     "distance": [Line(case.label, case.name, case.label) for case in distance.CASES],
     "remote_settings": [
-        Line(f"Backlog with {name}", distance.BACKLOG.name, name, "four child processes")
+        Line(f"Backlog with {name}", distance.BACKLOG.name, name, "the defaults")
         for name in (variant.library.name for variant in distance.BACKLOG.variants)
     ],
     "tasks": [

@@ -1,4 +1,4 @@
-"""Compares `pgq worker`, in processes and in threads, with Celery, Dramatiq and procrastinate.
+"""Compares the command `pgq worker` with those of Celery, Dramatiq and procrastinate.
 
 Each library's own command runs the same blocking task, which logs five lines and writes a row. The
 workers run one after another. After a warm-up, each gets 10 jobs/s and then a backlog. A second
@@ -11,6 +11,9 @@ sweep or vacuum. Memory is the proportional set size (PSS) after the backlog.
 
 from __future__ import annotations
 
+import subprocess
+import sys
+import tempfile
 import time
 from contextlib import ExitStack
 from dataclasses import replace
@@ -19,11 +22,11 @@ from statistics import median
 from bench.harness import steady_load
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.scenario import Round, Row, Scenario, shuffled
-from bench.harness.server import TIMEOUT, Server
-from bench.harness.task_apps import json_logs, orders
+from bench.harness.server import ROOT, TIMEOUT, Server
+from bench.harness.task_apps import alone, json_logs, orders
 from bench.harness.task_queues import (
     CELERY,
-    CONFIGURED,
+    DEFAULT,
     DRAMATIQ,
     PROCRASTINATE,
     TaskLibrary,
@@ -31,13 +34,13 @@ from bench.harness.task_queues import (
     available,
 )
 
-FLAGS = "--processes 4"
-THREADS = replace(CONFIGURED, name="pgq_sql in threads")
+CHILDREN = replace(DEFAULT, name="pgq_sql with 4 processes")
+ALONE = "the task alone in eight threads"
 PEERS = [CELERY, DRAMATIQ, PROCRASTINATE]
 # At the level INFO, Celery and procrastinate would add their own lines to each job.
 COMMANDS = {
-    CONFIGURED: "pgq_sql worker {app}:tasks " + FLAGS,
-    THREADS: "pgq_sql worker {app}:tasks",
+    DEFAULT: "pgq_sql worker {app}:tasks",
+    CHILDREN: "pgq_sql worker {app}:tasks --processes 4",
     CELERY: "celery --app {app} worker --pool prefork --concurrency 4 --loglevel warning"
     " --without-gossip --without-mingle --without-heartbeat",
     DRAMATIQ: "dramatiq {app} --processes 4",
@@ -142,12 +145,19 @@ class Contender:
         }
 
 
+def rate_without_queue(server: Server, jobs: int) -> float:
+    """Return the calls per second of the task alone."""
+    with server.database(orders.SCHEMA) as database, tempfile.TemporaryFile() as log:
+        command = [sys.executable, "-m", alone.__name__, database.dsn, str(jobs)]
+        return float(subprocess.check_output(command, stderr=log, cwd=ROOT))
+
+
 def measure(server: Server, scale: float) -> Round:
     """Return the figures of each command that can run on this machine."""
     offsets = steady_load.random_times(round(LOW_RATE * SECONDS * scale), SECONDS * scale)
     backlog = round(BACKLOG * scale)
-    found: Round = {}
-    for library in shuffled([CONFIGURED, THREADS, *(p for p in PEERS if p in available())]):
+    found = {ALONE: rate_without_queue(server, backlog)}
+    for library in shuffled([DEFAULT, CHILDREN, *(p for p in PEERS if p in available())]):
         with ExitStack() as stack:
             contender = Contender(stack, server, library)
             contender.warm_up(scale)
@@ -166,14 +176,19 @@ def measure(server: Server, scale: float) -> Round:
 ROWS = [
     Row(
         figure,
-        f"{CONFIGURED.name}, {figure}",
+        f"{DEFAULT.name}, {figure}",
         f"{other.name}, {figure}",
-        target=1.0 if (figure, other) == (RATE, CELERY) else None,
+        target=1.2 if figure in (RATE, JSON_RATE) and other is DRAMATIQ else None,
         unit=unit,
         lower_is_better=figure not in (RATE, JSON_RATE),
     )
     for figure, unit in UNITS.items()
-    for other in (THREADS, *PEERS)
+    for other in (CHILDREN, *PEERS)
+]
+NEAR_LIMIT = Row("default settings against the task alone", f"{DEFAULT.name}, {RATE}", ALONE)
+AGAINST_CELERY = [
+    Row(f"child processes, {figure}", f"{CHILDREN.name}, {figure}", f"Celery, {figure}", target=2.0)
+    for figure in (RATE, JSON_RATE)
 ]
 
-SCENARIOS = [Scenario("commands", measure, ROWS)]
+SCENARIOS = [Scenario("commands", measure, [*ROWS, NEAR_LIMIT, *AGAINST_CELERY])]

@@ -23,7 +23,7 @@ from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import ROOT, TIMEOUT, Server, temporary_cluster, wait_until
 from bench.harness.standby import synchronous_standby
-from bench.harness.task_queues import CONFIGURED, OURS, OVERRIDES, PROCRASTINATE, available
+from bench.harness.task_queues import DEFAULT, OURS, OVERRIDES, PROCRASTINATE, available
 from bench.harness.worker_command import WorkerCommand
 from bench.scenarios.commands import FLAGS
 
@@ -88,7 +88,7 @@ README = Setup(
     "readme",
     "4 workers with child processes, paused and resumed",
     FOUR_WORKERS,
-    queue_options=CONFIGURED.queue_settings,
+    queue_options=DEFAULT.queue_settings,
     job_options=", headers => jsonb_build_object('task', 'send_receipt')",
 )
 PEER = Setup(PROCRASTINATE.name, PROCRASTINATE.name, workers=(), drains=False, commit_ms=COMMIT_MS)

@@ -22,12 +22,12 @@ from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 from bench.harness.task_queues import (
     CELERY,
-    CONFIGURED,
+    DEFAULT,
     DRAMATIQ,
     PROCRASTINATE,
     peer_versions,
 )
-from bench.scenarios.commands import COMMANDS, PEERS, THREADS
+from bench.scenarios.commands import CHILDREN, COMMANDS, PEERS
 
 GROUP = "distance"
 NEAR, FAR = Delays(3, 1), Delays(3, 80)
@@ -88,11 +88,11 @@ def _dramatiq(prefetch: int) -> Contender:
     return Contender(DRAMATIQ, f"dramatiq {{app}} --processes 1 --threads {SLOTS}", variables)
 
 
-OURS = Contender(CONFIGURED, COMMANDS[CONFIGURED])
-IN_THREADS = Contender(THREADS, f"{COMMANDS[THREADS]} --concurrency {SLOTS}")
-NO_PREFETCH = Contender(replace(CONFIGURED, name="`--prefetch 0`"), f"{OURS.command} --prefetch 0")
+OURS = Contender(DEFAULT, f"{COMMANDS[DEFAULT]} --concurrency {SLOTS}")
+IN_CHILDREN = Contender(CHILDREN, COMMANDS[CHILDREN])
+NO_PREFETCH = Contender(replace(DEFAULT, name="`--prefetch 0`"), f"{OURS.command} --prefetch 0")
 TRANSACTION = Contender(
-    replace(CONFIGURED, name="`job.transaction()`"), OURS.command, {"BENCH_TRANSACTION": "1"}
+    replace(DEFAULT, name="`job.transaction()`"), OURS.command, {"BENCH_TRANSACTION": "1"}
 )
 AUTOCOMMIT_PROCRASTINATE = Contender(
     PROCRASTINATE,
@@ -128,11 +128,11 @@ class Case:
 
     @property
     def rows(self) -> list[Row]:
-        """The comparisons with our threads, each other library and each variant."""
+        """The comparisons with our child processes, each other library and each variant."""
         names = [variant.library.name for variant in self.variants]
         return [
-            *(Row(self.label, CONFIGURED.name, other.name) for other in (THREADS, *PEERS)),
-            *(Row(name, name, CONFIGURED.name) for name in names),
+            *(Row(self.label, DEFAULT.name, other.name) for other in (CHILDREN, *PEERS)),
+            *(Row(name, name, DEFAULT.name) for name in names),
         ]
 
 
@@ -157,7 +157,7 @@ def measure(case: Case, server: Server, scale: float) -> Round:
     seconds = max(1, case.seconds * scale)
     peers = [each for each in case.peers if each.library.name in peer_versions()]
     values = defaultdict[str, list[float]](list)
-    for contender in shuffled([OURS, IN_THREADS, *case.variants, *peers]):
+    for contender in shuffled([OURS, IN_CHILDREN, *case.variants, *peers]):
         with ExitStack() as stack:
             workers = RemoteWorkers(stack, server, contender, case.delays)
             values[contender.library.name].append(case.figure(workers, seconds))

@@ -17,7 +17,7 @@ from bench.harness import steady_load
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server
-from bench.harness.task_queues import CELERY, CONFIGURED, OURS, PROCRASTINATE, TaskQueue, available
+from bench.harness.task_queues import CELERY, DEFAULT, OURS, PROCRASTINATE, TaskQueue, available
 
 SIZES = {"60 bytes": 60, "2 kB": 2000, "20 kB": 20_000}
 RATE, SECONDS = 50, 3
@@ -60,7 +60,7 @@ def _counters(queue: TaskQueue, monitor: Connection) -> Round:
 
 def measure(server: Server, scale: float) -> Round:
     """Return each contender's figures per job at each size."""
-    libraries = [CONFIGURED, *(peer for peer in PEERS if peer in available())]
+    libraries = [DEFAULT, *(peer for peer in PEERS if peer in available())]
     offsets = steady_load.random_times(round(RATE * SECONDS * scale), SECONDS * scale)
     warm_up, result = steady_load.WARM_UP_SECONDS * scale, {}
     for label, size in SIZES.items():

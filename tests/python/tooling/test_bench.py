@@ -67,7 +67,7 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
 
 
 def test_readme_shows_medians_of_all_workers_and_their_origin(tmp_path):
-    others = {"Celery": 1000, "Dramatiq": 750, commands.THREADS.name: 2000}
+    others = {"Celery": 1000, "Dramatiq": 750, commands.CHILDREN.name: 2000}
     rounds = [
         {f"{name}, {commands.RATE}": n for name, n in {"pgq_sql": ours, **others}.items()}
         for ours in (700, 850, 900)
@@ -75,7 +75,7 @@ def test_readme_shows_medians_of_all_workers_and_their_origin(tmp_path):
     with_json = {f"pgq_sql, {commands.JSON_RATE}": 400, f"Celery, {commands.JSON_RATE}": 900}
     store(tmp_path, "commands", [figures | with_json for figures in rounds])
     assert {
-        "| Work | pgq_sql | pgq_sql in threads | Celery | Dramatiq |",
+        "| Work | pgq_sql | pgq_sql with 4 processes | Celery | Dramatiq |",
         "| Throughput of a backlog (jobs/s) | 850 | 2,000 | 1,000 | ≈ 750 |",
         "| The same with a log filter and JSON (jobs/s) | 400 |  | 900 |  |",
         "Medians of 3 rounds with release 0.1.0, on 2 CPUs.",
@@ -258,7 +258,7 @@ def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
 def test_lost_or_repeated_work_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(commands, "TIMEOUT", 0)
     with ExitStack() as stack:
-        contender = commands.Contender(stack, bench_server, commands.THREADS)
+        contender = commands.Contender(stack, bench_server, commands.DEFAULT)
         contender.offer([0, 0])
         contender.verify()
 
