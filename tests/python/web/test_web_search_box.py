@@ -247,3 +247,41 @@ def test_the_tabs_of_a_search_by_argument_count_all_its_matches(web, client):
     ]:
         page = web.get("/jobs", params={"q": text}).raise_for_status().text
         assert dict(re.findall(r'class="count (\w+)">(\d+)', page)) == expected, text
+
+
+@pytest.mark.usefixtures("mails")
+def test_an_empty_result_says_what_was_searched(web, client):
+    client.enqueue("q", {"name": "Ada Lovelace"}, external_id="order-7")
+    for text, terms in [
+        ("order-7", ["any_argument:order-7"]),
+        ("smtp", ["any_argument:smtp"]),
+        ("name:Ada Lovelace", ["any_argument:Lovelace", "name:Ada"]),
+    ]:
+        page = web.get("/jobs", params={"q": text}).raise_for_status().text
+        assert re.findall(r"<code>([^<]*)</code> <span role", page) == terms
+        assert "This search is in the jobs' arguments" in page
+        assert "external_id:ID" in page
+    for text, job_id in [
+        ("external_id:order-7", "5"),
+        ("error:smtp", "1"),
+        ('name:"Ada Lovelace"', "5"),
+    ]:
+        page = web.get("/jobs", params={"q": text}).text
+        assert re.findall(r'id="job-(\d+)"', page) == [job_id]
+
+
+def test_a_search_is_shown_as_text(web):
+    for text in ("<b>x</b>", "<b>x</b> <b>x</b>"):  # without a match, and rejected
+        page = web.get("/jobs", params={"q": text}).text
+        assert "&lt;b&gt;x&lt;/b&gt;" in page
+        assert "<b>x" not in page
+
+
+def test_a_search_does_not_reveal_hidden_values(database, client):
+    texts = ["ada", "name:Ada Lovelace", "Ada Lovelace", "paid:true", "task:greet", "greet"]
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
+        web.get("/jobs")  # sets the cookie
+        before = [web.get("/jobs", params={"q": text}).text for text in texts]
+        payload = {"name": "Ada Lovelace", "paid": True, "user": "ada"}
+        client.enqueue("q", payload, headers={"task": "greet"})
+        assert [web.get("/jobs", params={"q": text}).text for text in texts] == before

@@ -120,11 +120,6 @@ def arguments_json(arguments: Mapping[str, object]) -> str:
     return json.dumps(arguments, ensure_ascii=False)
 
 
-def with_argument(given: dict[str, str], name: str, value: str) -> dict[str, str]:
-    """Return the filter with another value for an argument that `arguments_in` finds in it."""
-    return given | {"arguments": arguments_json(arguments_in(given["arguments"]) | {name: value})}
-
-
 def without_argument(given: dict[str, str], name: str) -> dict[str, str]:
     """Return the filter without an argument that `arguments_in` finds in it."""
     if others := without(arguments_in(given["arguments"]), name):
