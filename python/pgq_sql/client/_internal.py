@@ -14,7 +14,6 @@ from .._db._caller_transaction import Current
 from . import AsyncClient, Client
 from ._async.database import Database as AsyncDatabase
 from ._async.isolation import keeps_snapshot as async_keeps_snapshot
-from ._async.isolation import read_committed as async_read_committed
 from ._loop_connector import LoopConnector, running_loop
 from ._sync.batch_search import change_batch
 from ._sync.connector import Guard
@@ -27,7 +26,6 @@ __all__ = [
     "Database",
     "Row",
     "async_keeps_snapshot",
-    "async_read_committed",
     "autocommitting",
     "blocking_client",
     "change_batch",

@@ -14,7 +14,6 @@ import threading
 import traceback
 from collections.abc import Callable, Coroutine, Generator, Iterator
 from contextlib import contextmanager
-from contextvars import Context
 from typing import Any, TypeVar
 
 from .._runtime._failures import log_error
@@ -71,12 +70,10 @@ def run_until_first(loop: asyncio.AbstractEventLoop, *futures: asyncio.Future[An
             future.remove_done_callback(stop)
 
 
-def run_resuming(
-    runner: asyncio.Runner, coroutine: Coroutine[Any, Any, T], context: Context | None = None
-) -> T:
+def run_resuming(runner: asyncio.Runner, coroutine: Coroutine[Any, Any, T]) -> T:
     """Like `runner.run`, with the behaviour of `run_until_done`."""
     loop = runner.get_loop()
-    return run_until_done(loop, loop.create_task(coroutine, context=context))
+    return run_until_done(loop, loop.create_task(coroutine))
 
 
 def _may_be_ctrl_c(error: BaseException) -> bool:
