@@ -3,6 +3,7 @@
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client import Client
 from ...client._internal import database_of
+from ...client._views import TASK_NAME
 from ...models import JobState
 
 LENGTH = 1000
@@ -11,19 +12,10 @@ LENGTH = 1000
 A table shows at most 200, but a database with the encoding SQL_ASCII counts bytes.
 """
 
-# The same name as `shown_task` finds in the whole values.
-_TASK = """case
-  when jsonb_typeof(headers -> 'task') = 'string' and headers ->> 'task' <> ''
-    then headers ->> 'task'
-  when payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
-    and jsonb_typeof(payload -> 'headers' -> 'task') = 'string'
-    then payload -> 'headers' ->> 'task'
-  end"""
-
 _SHORTENED = {
     # The operator returns a string without its quotes, and other JSON as `format_payload` would.
     "payload": f"left(coalesce(payload #>> array[]::text[], 'null'), {LENGTH})",
-    "headers": f"jsonb_build_object('task', left({_TASK}, {LENGTH}))",
+    "headers": f"jsonb_build_object('task', left({TASK_NAME}, {LENGTH}))",
     "last_error": f"left(last_error, {LENGTH})",
     "progress": "null::text",
     "result": "null::text",

@@ -11,7 +11,7 @@ from starlette.requests import Request
 from .._common._format import jobs
 from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome
-from .._common._queries import TASK, Row, client_of, json_column, select
+from .._common._queries import Row, client_of, json_column, select, task_column
 from ._actions import JOB_ACTIONS, dependent_outcome
 
 PAYLOAD_LENGTH = 200
@@ -31,8 +31,7 @@ class Effects:
 
 def first_jobs(request: Request, ids: Sequence[int]) -> list[Row]:
     """Return the first of these jobs, with their tasks and arguments unless those are hidden."""
-    task = "null::text" if request.state.hide_payloads else TASK
-    columns = ["job_id", f"{task} as task", json_column(request, "payload", PAYLOAD_LENGTH)]
+    columns = ["job_id", task_column(request), json_column(request, "payload", PAYLOAD_LENGTH)]
     source = "unnest(%(ids)s::bigint[]) id, {schema}.get_job(id) where job_id is not null"
     return select(request, columns, source, ids=list(ids[:_SHOWN])) if ids else []
 

@@ -8,7 +8,7 @@ from starlette.responses import Response
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from .._common._outcomes import Result
-from .._common._queries import Row, client_of, integer, select
+from .._common._queries import Row, client_of, integer, json_column, select
 from .._common._render import url
 from .._forms._confirmation import ask
 
@@ -35,7 +35,8 @@ _FAILURE_COLUMNS = (*FUNCTIONS["get_step_failures"].columns, "total")
 
 def latest_steps(request: Request, job_id: int) -> list[Row]:
     """Return a job's unfinished waits and latest other rows. Hidden values stay in the database."""
-    steps = select(request, [*_COLUMNS, _shown(request, "value")], _STEPS, id=job_id, n=LISTED)
+    value = json_column(request, "value", VALUE_LENGTH)
+    steps = select(request, [*_COLUMNS, value], _STEPS, id=job_id, n=LISTED)
     waits = {step["name"]: step for step in steps if step["kind"] == "wait"}
     for step in waits.values():
         step.update(signals=[step["signal"]], is_open=step["outcome"] == "waiting")
@@ -52,14 +53,10 @@ def latest_steps(request: Request, job_id: int) -> list[Row]:
 
 def latest_failures(request: Request, job_id: int) -> list[Row]:
     """Return the latest steps that have failed attempts. Saved steps are omitted first."""
-    columns = [_shown(request, name) if name == "data" else name for name in _FAILURE_COLUMNS]
+    data = json_column(request, "data", VALUE_LENGTH)
+    columns = [data if name == "data" else name for name in _FAILURE_COLUMNS]
     rows = select(request, columns, _FAILURES, id=job_id, n=LISTED)
     return [{**row, "after_redrive": AFTER_REDRIVE[row["followed"]]} for row in rows]
-
-
-def _shown(request: Request, column: str) -> str:
-    start = f"left({column}::text, {VALUE_LENGTH + 1})"
-    return f"{'null::text' if request.state.hide_payloads else start} as {column}"
 
 
 def ask_reopen(request: Request) -> Response:
