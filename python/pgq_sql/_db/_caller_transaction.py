@@ -182,15 +182,12 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
 # A library that is not yet imported cannot have created the connection, so these functions skip it.
 
 
-def sqlalchemy_object(conn: Any) -> Any:
-    """Return the synchronous Session or Connection behind `conn`, or None for another library."""
-    if isinstance(conn, psycopg.Connection | psycopg.AsyncConnection):
-        return None
+def sqlalchemy_session(conn: Any) -> Any:
+    """Return the synchronous Session behind `conn`, or None if that is a connection."""
     if isinstance(conn, _Bridged):
         conn = conn.conn
-    if not (_from_sqlalchemy(conn) or _from_async_sqlalchemy(conn)):
-        return None
-    return conn.sync_connection if hasattr(conn, "sync_connection") else sync_session(conn)
+    # Reading an attribute of Django's proxy would create a connection object for this context.
+    return None if _is_django(conn) or not _drivers.is_session(conn) else sync_session(conn)
 
 
 def transaction_owner(conn: Any) -> Any:

@@ -43,7 +43,7 @@ def through_sqlalchemy(conn: Any) -> Fetch:
     """Return a fetch function for a SQLAlchemy Connection or Session."""
 
     def fetch(text: str, values: Texts) -> Sequence[Any]:
-        connection = connection_of(conn) if _is_session(conn) else conn
+        connection = connection_of(conn) if is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         with logging_warnings(connection.connection.driver_connection):
             rows: Sequence[Any] = connection.exec_driver_sql(*call).all()
@@ -56,7 +56,7 @@ def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
     """Return a fetch function for a SQLAlchemy AsyncConnection or AsyncSession."""
 
     async def fetch(text: str, values: Texts) -> Sequence[Any]:
-        connection = await async_connection_of(conn) if _is_session(conn) else conn
+        connection = await async_connection_of(conn) if is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         with logging_warnings((await connection.get_raw_connection()).driver_connection):
             rows: Sequence[Any] = (await connection.exec_driver_sql(*call)).all()
@@ -76,7 +76,8 @@ def through_asyncpg(conn: Any) -> AsyncFetch:
     return fetch
 
 
-def _is_session(conn: object) -> bool:
+def is_session(conn: object) -> bool:
+    """Return whether `conn` is one of SQLAlchemy's kinds of session."""
     # Session and Connection both have a `connection` attribute, with different meanings.
     return hasattr(conn, "get_bind")
 

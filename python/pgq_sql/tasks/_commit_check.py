@@ -13,7 +13,7 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 from typing import Any
 
-from .._watched_transactions._default_writes import DefaultWrites, default_writes
+from .._db._default_writes import DefaultWrites, default_writes
 from ..client._internal import autocommitting, database_of
 from ..errors import InvalidState
 from ..worker import RunningJob
@@ -100,7 +100,7 @@ def _recording(clients: Clients, job: HeldJob) -> Iterator[None]:
 async def _forget_ended(clients: Clients, job: HeldJob) -> None:
     if (writes := default_writes.get()) is not None:
         for key, status in (await _statuses(clients, job, writes)).items():
-            if status == "committed" or (status == "aborted" and not writes.was_discarded):
+            if status == "committed" or (status == "aborted" and not writes.was_discarded(key)):
                 del writes.owners[key]
 
 

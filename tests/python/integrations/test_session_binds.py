@@ -16,18 +16,11 @@ from sqlalchemy.orm import (
 )
 
 from pgq_sql import AsyncClient
-from pgq_sql._watched_transactions import _session_owners
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
 from support.client.drivers import url
 
 exposes_binds = pytest.mark.skipif(not hasattr(Session(), "binds"), reason="needs SQLAlchemy 2.1")
-
-
-@pytest.fixture(autouse=True)
-def single_threaded_start():
-    """Add the listeners, which the threads of earlier tests would prevent."""
-    _session_owners._listen()
 
 
 class Base(DeclarativeBase):
@@ -115,4 +108,4 @@ def test_an_overridden_get_bind_decides(client, engine, caplog):
         client.enqueue("q", conn=session)
     with NeedsMapper() as session:
         client.enqueue("q", conn=session.connection(bind_arguments={"mapper": Order}))
-    assert caplog.text.count("discarded the jobs") == 2
+    assert caplog.text.count("discarded the jobs") == 1

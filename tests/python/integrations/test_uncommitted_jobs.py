@@ -1,4 +1,4 @@
-"""A SQLAlchemy session or connection that discards an uncommitted job logs a warning."""
+"""A SQLAlchemy session that discards an uncommitted job logs a warning."""
 
 import asyncio
 import gc
@@ -6,20 +6,18 @@ import re
 import subprocess
 import sys
 import weakref
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
 from flask import Flask
 from flask_sqlalchemy import SQLAlchemy
-from sqlalchemy import QueuePool, create_engine, text
+from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from pgq_sql import AsyncClient, Client
 from pgq_sql._local_server._launcher import Cluster
 from pgq_sql._schema._install import migrate
-from pgq_sql._watched_transactions import _session_owners
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
 from support.client.drivers import url
@@ -27,12 +25,6 @@ from support.client.drivers import url
 
 def welcome_task(client, conn):
     return Tasks(client, conn=lambda: conn).task("welcome", queue="q")(lambda: None)
-
-
-@pytest.fixture(autouse=True)
-def single_threaded_start():
-    """Add the listeners, which the threads of earlier tests would prevent."""
-    _session_owners._listen()
 
 
 @pytest.fixture
@@ -47,7 +39,7 @@ def lost(caplog):
     return lambda: re.findall(r"discarded the jobs of (.*)\. Commit", caplog.text)
 
 
-@pytest.mark.parametrize("kind", ["session", "scoped", "connection", "of session", "on idle"])
+@pytest.mark.parametrize("kind", ["session", "scoped"])
 def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, kind):
     for steps, warns in {
         "select commit enqueue": True,
@@ -69,21 +61,19 @@ def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, ki
         "savepoint savepoint enqueue release": True,
         "savepoint enqueue savepoint select undo undo": False,
         "enqueue rollback enqueue": True,
+        "savepoint enqueue undo savepoint release": False,
+        "savepoint enqueue release savepoint undo": True,
+        "enqueue savepoint release": True,
     }.items():
         caplog.clear()
-        connection, savepoints = engine.connect(), []
-        conn = {
-            "connection": connection,
-            "scoped": scoped_session(sessionmaker(engine)),
-            "on idle": Session(connection),
-        }.get(kind, Session(engine))
+        conn = Session(engine) if kind == "session" else scoped_session(sessionmaker(engine))
+        savepoints = []
         for step in steps.split():
             match step:
                 case "select":
                     conn.execute(text("select"))
                 case "enqueue":
-                    given = conn.connection() if kind == "of session" else conn
-                    welcome_task(client, given).enqueue()
+                    welcome_task(client, conn).enqueue()
                 case "savepoint":
                     savepoints.append(conn.begin_nested())
                 case "release":
@@ -93,8 +83,6 @@ def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, ki
                 case _:
                     getattr(conn, step)()
         conn.close()
-        assert lost() == ["task welcome"] * warns, steps
-        connection.close()
         assert lost() == ["task welcome"] * warns, steps
 
 
@@ -125,42 +113,20 @@ def test_every_call_that_adds_a_job_is_named(client, engine, lost, caplog):
 
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
 @pytest.mark.parametrize("level", ["READ COMMITTED", "AUTOCOMMIT"])
-def test_async_sessions_and_connections(client, database, lost, driver, level):
+def test_async_sessions(client, database, lost, driver, level):
     async def main():
         engine = create_async_engine(url(database, driver), isolation_level=level)
         make = async_sessionmaker(engine)
         for end in ("commit", "rollback", "close"):
             assert lost() == []
-            for conn in (
-                make(),
-                async_scoped_session(make, asyncio.current_task),
-                await engine.connect(),
-            ):
+            for conn in (make(), async_scoped_session(make, asyncio.current_task)):
                 await welcome_task(client, conn).async_enqueue()
                 await getattr(conn, end)()
                 await conn.close()
         await engine.dispose()
 
     asyncio.run(main())
-    assert lost() == ([] if level == "AUTOCOMMIT" else ["task welcome"] * 3)
-
-
-def test_engines_warn_after_others_were_disposed(client, database, lost):
-    class LargePool(QueuePool):
-        # Few objects have this size, so a new pool tends to get the address of a disposed one.
-        __slots__ = tuple(f"padding{number}" for number in range(52))
-
-    engines = []
-    for _ in range(3):
-        for engine in [
-            create_engine(url(database, "psycopg"), poolclass=LargePool) for _ in range(10)
-        ]:
-            with engine.connect() as connection:
-                welcome_task(client, connection).enqueue()
-            engine.dispose()
-            engines.append(engine)
-        gc.collect()
-    assert lost() == ["task welcome"] * len(engines)
+    assert lost() == ([] if level == "AUTOCOMMIT" else ["task welcome"] * 2)
 
 
 @pytest.mark.parametrize("is_eager", [False, True])
@@ -194,19 +160,15 @@ def test_the_rollback_of_a_fixture_or_of_an_exception_is_silent(client, engine, 
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "pg8000"])
-@pytest.mark.parametrize("kind", ["session", "of session", "scoped", "connection"])
+@pytest.mark.parametrize("kind", ["session", "scoped"])
 def test_garbage_collection_warns_and_frees_the_connection(client, database, lost, driver, kind):
     engine = create_engine(url(database, driver))
     for end in ("commit", "rollback", None):
         assert lost() == []
         with sessionmaker(engine).begin() as conn:
             conn.execute(text("select"))
-        if kind != "session":
-            conn = {
-                "of session": conn.connection,
-                "scoped": lambda: scoped_session(sessionmaker(engine)),
-                "connection": engine.connect,
-            }[kind]()
+        if kind == "scoped":
+            conn = scoped_session(sessionmaker(engine))
         client.enqueue("q", conn=conn)
         if end:
             getattr(conn, end)()
@@ -225,11 +187,8 @@ def test_an_enqueue_after_an_async_block_warns(client, database, lost, driver):
         engine = create_async_engine(url(database, driver))
         make = async_sessionmaker(engine)
         async with make() as session:
-            await AsyncClient(database).enqueue("q", conn=await session.connection())
-        assert lost() == ["queue q"]
-        async with make() as session:
             await AsyncClient(database).enqueue("q", conn=session)
-            await session.execute(text("commit"))
+        assert lost() == ["queue q"]
         async with make.begin() as session:
             pass
         await AsyncClient(database).enqueue_outbox("q", "remote", {}, conn=session)
@@ -239,52 +198,6 @@ def test_an_enqueue_after_an_async_block_warns(client, database, lost, driver):
 
     asyncio.run(main())
     assert lost() == ["queue q", "queue remote"]
-
-
-@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
-@pytest.mark.parametrize("level", ["connection", "driver", "sql"])
-def test_a_commit_below_the_session_is_silent(client, database, lost, driver, level):
-    engine = create_engine(url(database, driver))
-    for steps in ("close", "select close", "", "select"):
-        session = Session(engine)
-        job = client.enqueue("q", conn=session)
-        match level:
-            case "connection":
-                session.connection().commit()
-            case "driver":
-                session.connection().connection.driver_connection.commit()
-            case "sql":
-                session.execute(text("commit"))
-        if "select" in steps:
-            session.execute(text("select"))
-        if "close" in steps:
-            session.close()
-        del session
-        gc.collect()
-        assert client.get_job(job.job_id) is not None
-    engine.dispose()
-    assert lost() == []
-
-
-def test_a_rollback_of_the_sessions_connection_is_silent(client, engine, lost):
-    with Session(engine) as session:
-        client.enqueue("q", conn=session)
-        session.connection().rollback()
-    with Session(engine) as session, session.connection().begin_nested() as savepoint:
-        client.enqueue("q", conn=session)
-        savepoint.rollback()
-    assert lost() == []
-
-
-def test_a_session_that_outlives_its_idle_connection_warns(client, engine, lost):
-    for commits in (True, False):
-        with engine.connect() as connection:
-            with Session(connection) as session, session.begin():
-                pass
-            client.enqueue("q", conn=session)
-            if commits:
-                connection.commit()
-        assert lost() == ([] if commits else ["queue q"])
 
 
 @pytest.mark.parametrize("mode", ["conditional_savepoint", "create_savepoint", "control_fully"])
@@ -319,61 +232,9 @@ def test_fixtures_without_an_open_transaction_are_silent(client, engine, lost):
     assert lost() == []
 
 
-def test_a_client_ignores_sqlalchemy_1(database, monkeypatch):
-    monkeypatch.delattr("sqlalchemy.Connection")
-    monkeypatch.setattr("threading.active_count", lambda: 1)
-    monkeypatch.setattr("pgq_sql._watched_transactions._session_owners._listen", pytest.fail)
-    with Client(database) as client:
-        assert client.schema_version()
-
-
-def test_a_client_adds_no_listener_beside_other_threads(database, monkeypatch):
-    monkeypatch.setattr("pgq_sql._watched_transactions._session_owners._listen", pytest.fail)
-    with ThreadPoolExecutor(1) as pool:
-        pool.submit(int).result()  # the thread stays until the pool is closed
-        with Client(database) as client:
-            assert client.schema_version()
-
-
-@pytest.mark.parametrize("name", ["after_begin", "after_transaction_create"])
-def test_a_client_does_not_fail_a_task_that_waits_in_a_listener(database, name):
-    # In this process, the package has already added its listeners.
-    program = f"""
-import asyncio
-from pgq_sql import Client
-from sqlalchemy import event
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import sessionmaker
-from sqlalchemy.util import await_only
-
-maker, entered, created = sessionmaker(), asyncio.Event(), asyncio.Event()
-
-@event.listens_for(maker, {name!r})
-def wait(*_):
-    entered.set()
-    await_only(created.wait())
-
-async def main():
-    engine = create_async_engine({url(database, "psycopg")!r})
-    async with AsyncSession(engine, sync_session_class=maker) as session:
-        request = asyncio.create_task(session.connection())
-        await entered.wait()
-        Client({database!r}).close()
-        created.set()
-        await request
-
-asyncio.run(main())
-"""
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, timeout=120)
-    assert done.returncode == 0, done.stderr
-
-
-def test_an_enqueue_adds_no_listener(client, engine):
+def test_a_further_enqueue_adds_no_listener(client, engine):
     def listeners():
-        targets = (session, session.connection(), engine, engine.pool)
-        dispatchers = [target.dispatch for target in targets]
-        names = ("after_begin", "rollback", "reset")
-        return [len(getattr(one, name, ())) for one in dispatchers for name in names]
+        return len(session.dispatch.after_transaction_end)
 
     counts = []
     for _ in range(2):
@@ -394,7 +255,7 @@ from pgq_sql import Client
 session = Session(create_engine({address!r}))
 Client({database!r}).enqueue("q", conn=session)
 if {commits}:
-    session.connection().commit()
+    session.commit()
 """
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
     assert done.returncode == 0

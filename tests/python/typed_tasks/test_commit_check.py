@@ -10,7 +10,7 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import scoped_session, sessionmaker
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
@@ -85,6 +85,49 @@ def test_the_task_must_end_the_transaction(client, conn, session, work, end, exp
     job = start(tasks, charge)
     work(tasks)
     assert outcome(client, conn, job) == expected
+
+
+@pytest.mark.parametrize("kind", ["connection", "of session", "bound session", "psycopg"])
+@pytest.mark.parametrize(
+    ("end", "expected"),
+    [("close", ("dead", 0)), ("commit", ("done", 1)), ("rollback", ("done", 0))],
+)
+def test_closing_a_connection_is_no_rollback(client, conn, database, session, kind, end, expected):
+    with session.get_bind().connect() as connection, psycopg.connect(database) as plain:
+        own = session()
+        given = {
+            "connection": connection,
+            "of session": own.connection(),
+            "bound session": Session(connection),
+            "psycopg": plain,
+        }[kind]
+        closed = {"of session": own, "bound session": connection}.get(kind, given)
+        tasks, receipt = define(client, lambda: given)
+
+        def charge():
+            receipt.enqueue()
+            getattr(closed if end == "close" else given, end)()
+
+        job = start(tasks, charge)
+        tasks.worker(["q"]).run(until_idle=True)
+        assert outcome(client, conn, job) == expected
+
+
+def test_an_earlier_rollback_does_not_excuse_a_close(client, conn, session):
+    tasks, receipt = define(client, lambda: session)
+
+    def charge(end: str):
+        receipt.enqueue()
+        session.rollback()
+        with session.begin_nested():
+            receipt.enqueue()
+        getattr(session, end)()
+
+    task = tasks.task(queue="q")(charge).using(autocommit=True)
+    for end, expected in ("close", ("dead", 0)), ("commit", ("done", 1)):
+        job = task.enqueue(end)
+        tasks.worker(["q"], concurrency=1).run(until_idle=True)
+        assert outcome(client, conn, job) == expected
 
 
 @pytest.mark.parametrize(("end", "expected"), [("commit", ("done", 1)), ("rollback", ("dead", 0))])

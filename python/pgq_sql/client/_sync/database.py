@@ -27,18 +27,17 @@ from ..._db._conninfo import (
     with_defaults,
     with_login,
 )
+from ..._db._default_writes import TRANSACTION_ID, default_writes
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._listener_dsn import ListenerDsn
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding, statement_codec
 from ..._db._server_warnings import logging_warnings
+from ..._db._session_jobs import note_jobs
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ..._db._waiting_borrowers import BRIEF_CALL, Borrower
 from ..._sql_interface import _capabilities
-from ..._watched_transactions._default_writes import TRANSACTION_ID, default_writes
-from ..._watched_transactions._session_owners import observe_sessions
-from ..._watched_transactions._uncommitted import note_jobs
 from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source
@@ -99,7 +98,6 @@ class Database:
         self._borrower = BRIEF_CALL
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
-        observe_sessions()  # a session may begin its transaction before the first call
 
     @property
     def conninfo(self) -> str | Pool:

@@ -9,8 +9,8 @@ from sqlalchemy import event, inspect
 from sqlalchemy.exc import InvalidRequestError
 from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 
+from ..._db._session_jobs import add_jobs, jobs_of
 from ..._loggers import safe_logger
-from ..._watched_transactions._uncommitted import remember_jobs
 
 log = safe_logger("pgq_sql.testing")
 
@@ -25,7 +25,7 @@ def is_explicit(transaction: SessionTransaction | None) -> bool:
 def watch_transaction(session: Session) -> Callable[[], None]:
     """Return a function that logs why it matters if the caller's transaction has ended since."""
     callers, committed = session.get_transaction(), False
-    restore_jobs = remember_jobs(session)
+    jobs = set().union(*jobs_of(session).values())
 
     def on_commit(_: Session) -> None:
         nonlocal committed
@@ -36,7 +36,8 @@ def watch_transaction(session: Session) -> Callable[[], None]:
         if callers is None or session.get_transaction() is callers:
             return
         # In production, only the caller's own commit keeps its jobs.
-        restore_jobs()
+        if session.in_transaction() and session.is_active:
+            add_jobs(session, jobs)
         if not committed:
             log.warning(
                 "in eager mode, a task has rolled back or closed its caller's session, and may have"

@@ -1,1 +1,0 @@
-"""Watches the transactions of SQLAlchemy, and warns of jobs that are never committed."""
