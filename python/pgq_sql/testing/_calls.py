@@ -10,7 +10,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from contextvars import Context, copy_context
 from functools import partial
 
@@ -19,7 +19,6 @@ from ..client._internal import running_loop, wait_hook
 from ..worker._inline import HeldJob, StartContext, async_execute, current_call, execute
 from ..worker._internal import _django
 from ._errors import Stalled
-from ._failure_hint import FailureHint
 from ._inline import InlineWorker
 from ._transactions import Transaction, run_in
 
@@ -46,8 +45,6 @@ class Calls:
         self._activate_locale = capture_locale()
         self._turns: defaultdict[Outer, threading.Lock] = defaultdict(threading.Lock)
         self.in_django_test = bool(worker.transaction and worker.transaction.is_django)
-        self.is_eager = False
-        """Whether an eager enqueue runs these jobs, so that a failure may need a hint."""
 
     def run_next(self, outer: Outer = ()) -> bool:
         """Run one job in this thread, and return whether one was ready."""
@@ -75,7 +72,7 @@ class Calls:
     def _run_next(self, outer: Outer) -> bool:
         if (job := self.worker.claim()) is None:
             return False
-        call, consumer = self._new_call(), self.worker.consumers[job.queue]
+        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
         (settlement,) = self._context_for(job, outer).run(
             execute, consumer, [job], lambda: None, call.run
         )
@@ -85,7 +82,7 @@ class Calls:
     async def _async_run_next(self, outer: Outer) -> bool:
         if (job := await run_in(self.worker.transaction, self.worker.claim)) is None:
             return False
-        call, consumer = self._new_call(), self.worker.consumers[job.queue]
+        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
         calling = async_execute(consumer, [job], lambda: None, lambda: False, call.run_async)
         (settlement,) = await asyncio.create_task(calling, context=self._context_for(job, outer))
         await run_in(self.worker.transaction, partial(self.worker.finish, settlement, call.raised))
@@ -100,10 +97,6 @@ class Calls:
         future = executor.submit(self.run_next, outer)
         executor.shutdown(wait=False)
         return future
-
-    def _new_call(self) -> _Call:
-        # In Django, the ORM calls of every task share the caller's connection.
-        return _Call(self.worker.transaction, logs_hint=self.is_eager and not self.in_django_test)
 
     def _context_for(self, job: HeldJob, outer: Outer) -> Context:
         context = self._context.copy()
@@ -201,17 +194,15 @@ class RunOnWait:
 class _Call:
     """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
 
-    def __init__(self, transaction: Transaction | None, logs_hint: bool) -> None:
+    def __init__(self, transaction: Transaction | None) -> None:
         self._transaction = transaction
-        self._logs_hint = logs_hint
-        self._hint: FailureHint | None = None
         self.raised: BaseException | None = None
 
     def run(self, handler: Callable[[object], object], work: object) -> object:
         with self._recording():
             end = self._begin()
             try:
-                with self._recording(), self._hinting():
+                with self._recording():
                     return handler(work)
             finally:
                 end()
@@ -222,7 +213,7 @@ class _Call:
         with self._recording():
             end = await run_in(self._transaction, self._begin)
             try:
-                with self._recording(), self._hinting():
+                with self._recording():
                     result = handler(work)
                     return await result if inspect.isawaitable(result) else result
             finally:
@@ -235,22 +226,7 @@ class _Call:
         if self._transaction is None:
             return lambda: None
         end = self._transaction.begin_handler()
-        if self._logs_hint:
-            self._hint = FailureHint(self._transaction)
         return lambda: end(self.raised is not None)
-
-    @contextmanager
-    def _hinting(self) -> Iterator[None]:
-        """Log the hint if the handler fails."""
-        if self._hint is None:
-            yield
-            return
-        with closing(self._hint):
-            try:
-                yield
-            except Exception as error:
-                self._hint.log_for(error)
-                raise
 
     @contextmanager
     def _recording(self) -> Iterator[None]:

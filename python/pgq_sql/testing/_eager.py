@@ -140,7 +140,6 @@ class _Eager:
         for tasks, names in drains:
             options = self.skipping, False, conn, names
             with _calls(tasks._clients.sync, tasks, None, *options) as calls:
-                calls.is_eager = True
                 worker, give_back = calls.worker, _borrow(calls.worker)
                 try:
                     while True:
@@ -160,7 +159,6 @@ class _Eager:
         for tasks, names in drains:
             options = self.skipping, False, conn, names
             async with _async_calls(tasks._clients.async_, tasks, None, *options) as calls:
-                calls.is_eager = True
                 worker, give_back = calls.worker, _borrow(calls.worker)
                 try:
                     while True:

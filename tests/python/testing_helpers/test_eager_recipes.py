@@ -181,9 +181,7 @@ def test_sessions(client, engine, caplog, recipe, caller):
             why = reason(recipe, caller, task, mode)
             if found != expected and not (why and why in caplog.text):
                 unexplained.append((task, mode, expected, found, why))
-            # The warning after a failed task names the same remedy.
-            others = [one for one in caplog.messages if not one.startswith("A task failed")]
-            assert why or "eager(False)" not in "\n".join(others), (task, mode)
+            assert why or "eager(False)" not in caplog.text, (task, mode)
             assert caller != "commit" or why or "without a commit" not in caplog.text, (task, mode)
     assert not unexplained
 

@@ -27,10 +27,6 @@ class Transaction(Relay):
     """The transaction of a synchronous connection. A coroutine calls its methods through `run`."""
 
     is_django = False
-    outlasts_commit = False
-    """Whether the caller's commit leaves the transaction open, as in a rollback after a test."""
-    handler_uses = 0
-    """How often handlers were seen to use the connection. The queue's own calls do not count."""
 
     def __init__(self, conn: Any) -> None:
         self.conn = conn
@@ -75,10 +71,6 @@ class Transaction(Relay):
             self._release(self._handler_savepoints.pop(), self._has_failed())
 
         return end
-
-    def count_handler_uses(self) -> Callable[[], None]:
-        """Count statements in `handler_uses`, if the library reports them. Return how to stop."""
-        return lambda: None
 
     def keep_writes(self) -> None:
         """Exempt the writes so far from the rollback of a failed handler, as a commit would."""

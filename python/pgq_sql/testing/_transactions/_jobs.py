@@ -49,7 +49,6 @@ def _second_connection(transaction: Transaction, kind: type[Any]) -> Any:
             f"job.transaction() cannot run in a test's transaction that uses {name}",
             hint="Connect the test with psycopg 3, or commit and call drain without conn=.",
         )
-    transaction.handler_uses += 1
     pgconn = driver.pgconn
     handlers = pgconn.notice_handler, pgconn.notify_handler
     conn = kind(pgconn)

@@ -28,16 +28,6 @@ def outer_connection(session: Session) -> Connection | None:
     return None
 
 
-def _count_statements(conn: Connection, transaction: Transaction) -> Callable[[], None]:
-    """Count the application's statements. Those of the queue do not cause this event."""
-
-    def count(*_: object) -> None:
-        transaction.handler_uses += 1
-
-    event.listen(conn, "before_execute", count)
-    return partial(event.remove, conn, "before_execute", count)
-
-
 class ConnectionTransaction(Transaction):
     """The transaction of a Connection."""
 
@@ -61,9 +51,6 @@ class ConnectionTransaction(Transaction):
 
         return end
 
-    def count_handler_uses(self) -> Callable[[], None]:
-        return _count_statements(self._connection(), self)
-
     def _connection(self) -> Connection:
         return connection_of(self.conn) if isinstance(self.conn, Session) else self.conn
 
@@ -74,7 +61,6 @@ class SessionTransaction(ConnectionTransaction):
     def __init__(self, session: Session) -> None:
         # Statements on the outer connection survive a later rollback of the session.
         super().__init__(outer_connection(session) or session)
-        self.outlasts_commit = self.conn is not session
         self._session = session
         self._outside: object = None
         """The savepoint in which the running handler began."""
@@ -158,7 +144,6 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
             if hasattr(conn, "sync_session")
             else ConnectionTransaction(conn.sync_connection)
         )
-        self.outlasts_commit = self._sync.outlasts_commit
 
     def driver_connection(self) -> object:
         return self._driver
@@ -187,9 +172,6 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
         self._driver = self._run_sync(self._sync.driver_connection)
         end = self._run_sync(self._sync.begin_handler)
         return lambda raised: self._run_sync(partial(end, raised))
-
-    def count_handler_uses(self) -> Callable[[], None]:
-        return _count_statements(self._run_sync(self._sync._connection), self)
 
     def keep_writes(self) -> None:
         self._run_sync(self._sync.keep_writes)
