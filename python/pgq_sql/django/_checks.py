@@ -35,8 +35,6 @@ from ._hints import migrate_command
 from ._registry import tasks
 from ._temporary_connection import temporary_connection
 
-_DJANGO_TASK = [("django.tasks.base", "Task"), ("django_tasks.base", "Task")]
-
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
     """Check `PGQ`, the database's engine and the tasks, without a connection."""
@@ -81,12 +79,6 @@ def _environment_messages() -> Iterator[checks.CheckMessage]:
     for name, task in list(tasks._tasks.items()):
         for fault in option_faults(name, task._defaults):
             yield checks.Info(fault, id="pgq_sql.I002")
-    if not settings.is_overridden("TASKS") and _has_django_tasks():
-        yield checks.Info(
-            "TASKS is not set, so Django's tasks run at once in the process that enqueues them",
-            hint='Set TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}.',
-            id="pgq_sql.W005",
-        )
     if django.VERSION < (6,) and _settings.has_backend() and not apps.is_installed("django_tasks"):
         yield checks.Info(
             "django_tasks is not installed as an app, so it neither checks nor logs tasks",
@@ -99,18 +91,6 @@ def _environment_messages() -> Iterator[checks.CheckMessage]:
             hint="Test the code that imports psycopg2 or runs raw SQL. Then uninstall psycopg2.",
             id="pgq_sql.W007",
         )
-
-
-def _has_django_tasks() -> bool:
-    """Return whether a module that `discover` has imported has a task of `django.tasks`."""
-    names = _settings.current().task_modules or [
-        f"{one.name}.tasks" for one in apps.get_app_configs()
-    ]
-    return any(
-        (type(member).__module__, type(member).__name__) in _DJANGO_TASK
-        for name in names
-        for member in getattr(sys.modules.get(name), "__dict__", {}).values()
-    )
 
 
 def is_migrate() -> bool:
@@ -127,10 +107,7 @@ def _import_errors() -> list[checks.CheckMessage]:
         # The class cannot be imported in a project without Django's tasks.
         if not type(error).__name__.startswith("InvalidTask"):
             raise
-        hint = "The queue_name of a task must be in the QUEUES of its backend in TASKS."
-        # Django raises one class for every invalid task, and gives the cause only as text.
-        hinted = hint if "Queue" in str(error) else None
-        return [checks.Error(f"a task is not valid: {error}", hint=hinted, id="pgq_sql.E003")]
+        return [checks.Error(f"a task is not valid: {error}", id="pgq_sql.E003")]
     return []
 
 

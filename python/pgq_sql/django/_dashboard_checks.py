@@ -11,7 +11,6 @@ from django.conf import settings
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.urls import NoReverseMatch, Resolver404, get_script_prefix, resolve, reverse
-from django.utils.module_loading import import_string
 
 from . import _checks, _settings
 
@@ -49,14 +48,3 @@ def _faults() -> Iterator[str]:
             imported_auth(options["AUTH"])
         except ImproperlyConfigured as error:
             yield str(error)
-    if (options.get("PERMISSIONS") or not options.get("AUTH")) and not _has_users():
-        yield "the dashboard requires a login; add Django's AuthenticationMiddleware to MIDDLEWARE"
-
-
-def _has_users() -> bool:
-    kinds = []
-    for path in settings.MIDDLEWARE:
-        with suppress(ImportError):  # a worker's host may lack the site's middleware
-            kinds.append(import_string(path))
-    bases = [base for kind in kinds for base in getattr(kind, "__mro__", ())]
-    return any(base.__name__ == "AuthenticationMiddleware" for base in bases)

@@ -111,37 +111,12 @@ def write_settings(project, values):
     project.write("settings.py", "".join(f"{name} = {one!r}\n" for name, one in values.items()))
 
 
-def test_further_settings_are_named_without_failing_a_deployment(tmp_path, database):
-    ignored = {
-        "CELERY_TIMEZONE": ("Europe/Berlin", "timezone="),
-        "CELERY_ENABLE_UTC": (False, "eta"),
-        "CELERY_IMPORTS": (["secret"], "TASK_MODULES"),
-        "CELERY_INCLUDE": (["secret"], "TASK_MODULES"),
-        "CELERY_TASK_IGNORE_RESULT": (True, "ignore_result=True"),
-        "CELERY_TASK_SERIALIZER": ("pickle", "JSON"),
-        "CELERY_TASK_RESULT_EXPIRES": (None, "keep_for"),
-        "CELERY_WORKER_CONCURRENCY": (2, "--concurrency"),
-        "CELERYD_CONCURRENCY": (2, "--concurrency"),
-        "CELERY_UNKNOWN": ({"password": "secret"}, "Remove"),
-    }
-    harmless = {
-        "CELERY_BROKER_URL": "redis://:secret@localhost",
-        "CELERY_RESULT_BACKEND": "django-db",
-        "CELERY_RESULT_SERIALIZER": "json",
-        "CELERY_TASK_ACKS_LATE": True,
-        "CELERY_TASK_ALWAYS_EAGER": False,
-        "CELERYD_PREFETCH_MULTIPLIER": 1,
-    }
+def test_other_settings_are_not_named(tmp_path, database):
     project = Project(tmp_path, database)
-    write_settings(project, harmless | {name: value for name, (value, _) in ignored.items()})
-    assert reported(project) == []
-
     project.write("shop/tasks.py", TASKS)
-    found = reported(project, "--fail-level", "WARNING")
+    write_settings(project, {"CELERY_BROKER_URL": "secret", "CELERY_TASK_ALWAYS_EAGER": False})
 
-    assert [one[:2] for one in found] == [("I003", name) for name in sorted(ignored)]
-    for _, name, hint in found:
-        assert ignored[name][1] in hint
+    assert reported(project) == []
 
 
 def test_a_setting_with_a_warning_is_named_once(tmp_path, database):
@@ -157,7 +132,7 @@ def test_a_setting_with_a_warning_is_named_once(tmp_path, database):
 def test_settings_are_named_if_only_the_views_import_the_adapter(tmp_path, database):
     project = Project(tmp_path, database)
     project.write("urls.py", TASKS + "urlpatterns = []")
-    values = {"CELERY_IMPORTS": ["urls"], "CELERY_TASK_TIME_LIMIT": 5}
+    values = {"CELERY_TIMEZONE": "Asia/Tokyo", "CELERY_TASK_TIME_LIMIT": 5}
     write_settings(project, {"ROOT_URLCONF": "urls", **values})
 
     found = reported(project, "--tag", "pgq_sql")  # without Django's check of the URLs

@@ -111,7 +111,6 @@ def test_a_task_whose_backend_does_not_know_its_queue_is_an_error(project):
             import shop.tasks
     """).stdout
     assert "(pgq_sql.E003) a task is not valid: Queue 'mial'" in printed
-    assert "QUEUES of its backend" in printed
 
 
 def test_a_task_that_takes_a_model_instance_is_an_error(project):

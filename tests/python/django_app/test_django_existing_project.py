@@ -260,7 +260,6 @@ def test_checks_name_a_half_finished_configuration(project):
     project.write("settings.py", "SILENCED_SYSTEM_CHECKS = []\n")
     project.write("settings.py", 'PGQ = {"DASHBOARD": {"READ_ONLY": True}}\n')
     printed = project.manage("check").stderr
-    assert "(pgq_sql.W005) TASKS is not set" in printed
     assert "(pgq_sql.W007) psycopg2 is installed" in printed
     assert '(pgq_sql.W008) PGQ["DASHBOARD"] is set, but no URL' in printed
 
@@ -272,11 +271,10 @@ def test_checks_name_a_half_finished_configuration(project):
         urlpatterns = [re_path("", lambda _: None), path("jobs", include("pgq_sql.django.urls"))]
         """,
     )
-    project.write("settings.py", BACKEND + 'ROOT_URLCONF = "urls"\nINSTALLED_APPS[2:] = []\n')
+    project.write("settings.py", BACKEND + 'ROOT_URLCONF = "urls"\n')
     printed = project.manage("check", "--deploy").stderr
-    for text in ("end in a slash", "hides the dashboard", "AuthenticationMiddleware"):
+    for text in ("end in a slash", "hides the dashboard"):
         assert text in printed
-    assert "W005" not in printed
 
 
 def test_an_enqueue_names_the_missing_app(project):
