@@ -45,7 +45,6 @@ _REPLACED = {
         "acks_late reject_on_worker_lost"
     ),
     "use autoretry_for": "acks_on_failure_or_timeout",
-    "remove it, because it is always in effect": "drop_invalid_result record_retry_errors",
     "a running job always has the state STARTED": "track_started",
     _TYPED: "priority pydantic throws typing Request",
 }
@@ -70,8 +69,6 @@ ALREADY_SO = {
     "acks_late": True,
     "acks_on_failure_or_timeout": True,
     "disable_sync_subtasks": False,
-    "drop_invalid_result": True,
-    "record_retry_errors": True,
     "reject_on_worker_lost": True,
     "serializer": "json",
     "track_started": True,

@@ -102,12 +102,6 @@ class TestRetries:
         tasks.worker().run(until_idle=True)
         assert (len(seen), handle.state) == (runs, "FAILURE")
 
-    @pytest.mark.parametrize("option", ["record_retry_errors", "drop_invalid_result"])
-    def test_an_option_cannot_be_turned_off(self, app, option):
-        assert app.task(lambda: 1, name="on", **{option: True})() == 1
-        with pytest.raises(TypeError, match="always in effect"):
-            app.task(lambda: 1, name="off", **{option: False})
-
     def test_an_outage_is_visible(self, app, tasks, client, conn):
         @app.task(bind=True, autoretry_for=(OSError,), max_retries=50, default_retry_delay=0)
         def sync(self):
