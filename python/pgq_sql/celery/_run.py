@@ -41,15 +41,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
 
 def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     header, saved = _stored.own_part(job.headers), _read_saved(job)
-    if _has_expired(job, header.get("expires")):
-        raise DeadLetter(_stored.EXPIRED)
-    if saved.is_revoked:
-        raise DeadLetter(_stored.REVOKED)
-
-    request = _request(task, job, saved)
-    fits_inner = header.get("fits_inner", False) and "call" not in saved.values
-    if misfit := task._misfit(request.args, request.kwargs, inner=fits_inner):
-        raise unfit_arguments(job, f"the arguments do not fit task {task.name}: {misfit}")
+    request = _runnable_request(task, job, saved, header)
     job_run = JobRun(report=partial(_report, saved), has_timed_out=lambda: job._state.timed_out)
     ignores_result = header.get("ignore_result", task.ignore_result)
     if not ignores_result:
@@ -89,6 +81,21 @@ def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         return encoded
     outcomes.pop(job.job_id, None)  # a hook may have called `retry` after the task's return
     raise _retry(task, job, saved, outcome)
+
+
+def _runnable_request(
+    task: BaseTask, job: RunningJob, saved: Saved, header: dict[str, Any]
+) -> Request:
+    """Return the request of this run, or raise what keeps the task from starting."""
+    if _has_expired(job, header.get("expires")):
+        raise DeadLetter(_stored.EXPIRED)
+    if saved.is_revoked:
+        raise DeadLetter(_stored.REVOKED)
+    request = _request(task, job, saved)
+    fits_inner = header.get("fits_inner", False) and "call" not in saved.values
+    if misfit := task._misfit(request.args, request.kwargs, inner=fits_inner):
+        raise unfit_arguments(job, f"the arguments do not fit task {task.name}: {misfit}")
+    return request
 
 
 def _read_saved(job: RunningJob) -> Saved:
