@@ -31,7 +31,6 @@ from ..tasks._registry import QUEUE_KEYWORDS
 from . import _celery_checks, _migrating, _queues, _setting_functions, _settings
 from ._connections import client
 from ._discovery import discover, skipped
-from ._hints import migrate_command
 from ._registry import tasks
 from ._temporary_connection import temporary_connection
 
@@ -213,7 +212,7 @@ def _schema_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning
         hint = "A database router forbids the migrations of pgq_sql here. Allow them, or run"
         hint += " manage.py pgq migrate."
     else:
-        hint = f"A migration of pgq_sql is not applied. Run {migrate_command(alias)}."
+        hint = f"A migration of pgq_sql is not applied. Run {_settings.migrate_command()}."
     yield checks.Warning(
         f'schema "{schema}" of database {alias!r} is {state}; pgq_sql needs {_migrating.NEWEST}',
         hint=hint,
@@ -238,6 +237,6 @@ def _queue_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning]
         for name in filter(any_is_missing, declared):
             yield checks.Warning(
                 f"queue {name} is declared, but unknown in database {connection.alias!r}",
-                hint=f"Run {migrate_command(connection.alias)}.",
+                hint=f"Run {_settings.migrate_command()}.",
                 id="pgq_sql.W002",
             )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from django.apps import apps
@@ -14,7 +14,7 @@ from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..tasks._context_headers import Headers, HeadersFunction
 from ..tasks._definition import check_lifespan
-from . import _admins, _hints, _setting_functions, _settings, _tenants
+from . import _admins, _setting_functions, _settings, _tenants
 from ._connections import async_client, client
 from ._discovery import discover, import_views, skipped
 
@@ -61,7 +61,7 @@ class DjangoTasks(Tasks):
             import_views()
 
     def _migrate_command(self) -> str:
-        return _hints.migrate_command(_settings.current().database)
+        return _settings.migrate_command()
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
         from ..worker._internal import log
@@ -121,12 +121,6 @@ class DjangoTasks(Tasks):
     def _get_middleware(self) -> tuple[Callable[[Any], Any], ...]:
         # Ours is the outermost, so that it also reports a failure of the project's middleware.
         return (*super()._get_middleware(), *_setting_functions.middleware())
-
-    def _enqueue_hints(self) -> AbstractContextManager[None]:
-        return _hints.for_enqueue()
-
-    def _argument_hint(self, value: object, /) -> str | None:
-        return _hints.for_argument(value)
 
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         """Add `PGQ["QUEUES"]`, whose keys take precedence."""

@@ -119,3 +119,11 @@ def is_our_backend(entry: Mapping[str, Any]) -> bool:
     except ImportError:
         return False
     return any(base.__module__.startswith("pgq_sql.") for base in getattr(kind, "__mro__", ()))
+
+
+def migrate_command(program: str = "manage.py") -> str:
+    """Return the command that migrates the app's database."""
+    database = current().database
+    return f"{program} migrate" + (
+        "" if database == DEFAULT_DB_ALIAS else f" --database {database}"
+    )

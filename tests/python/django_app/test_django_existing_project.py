@@ -275,10 +275,3 @@ def test_checks_name_a_half_finished_configuration(project):
     printed = project.manage("check", "--deploy").stderr
     for text in ("end in a slash", "hides the dashboard"):
         assert text in printed
-
-
-def test_an_enqueue_names_the_missing_app(project):
-    project.write("settings.py", 'INSTALLED_APPS = ["shop"]\nPGQ = {"SCHEMA": "none"}\n')
-    project.write("shop/tasks.py", TASK)
-    done = project.script("from shop.tasks import reindex; reindex.enqueue('a')", status=1)
-    assert 'Add "pgq_sql.django" to INSTALLED_APPS' in done.stderr

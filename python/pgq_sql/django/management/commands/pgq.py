@@ -24,7 +24,6 @@ from ....cli._host import Host
 from ....worker._internal import DRAIN_TIMEOUT, is_library, limit_exit
 from ... import _settings
 from ..._discovery import discover
-from ..._hints import migrate_command
 from ..._pool_login import require_login_without_pool
 from ..._temporary_connection import temporary_connection
 
@@ -95,7 +94,7 @@ class Command(BaseCommand):
             logging.root.setLevel(level)
 
     def _host(self, skip_checks: bool) -> Host:
-        migrate = migrate_command(_settings.current().database, self._program)
+        migrate = _settings.migrate_command(self._program)
         modules = [one.name for one in apps.get_app_configs() if not is_library(one.path)]
         return Host(
             name=f"{self._program} pgq",
