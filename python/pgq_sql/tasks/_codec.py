@@ -31,15 +31,10 @@ _EMPTY = Parameter.empty
 
 
 class Codec:
-    """Converts the calls of one function. `hint_for` may say how to replace a rejected argument."""
+    """Converts the calls of one function."""
 
-    def __init__(
-        self,
-        name: str,
-        function: Callable[..., object],
-        hint_for: Callable[[object], str | None] = lambda _: None,
-    ) -> None:
-        self._name, self._function, self._hint_for = name, function, hint_for
+    def __init__(self, name: str, function: Callable[..., object]) -> None:
+        self._name, self._function = name, function
         self._label = label = f"task {name}"
         self._signature = signature(function)
         declared = self._signature.parameters.values()
@@ -75,7 +70,7 @@ class Codec:
                 if clients.custom_round_trips:
                     _check_clients(field, encoded, clients, key)
             except InvalidArgument as error:
-                if hint := self._hint_for(one) or for_value(one, self._annotation(key)):
+                if hint := for_value(one, self._annotation(key)):
                     raise type(error)(str(error), hint=hint) from error.__cause__
                 parameter = self._parameter(key)
                 if parameter.annotation is _EMPTY and not isinstance(error, InvalidJson):

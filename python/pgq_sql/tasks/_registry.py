@@ -499,10 +499,6 @@ class Tasks(_Registry[S]):
         """Return the command that creates and updates the declared queues."""
         return f"pgq migrate {self._reference}"
 
-    def _argument_hint(self, _value: object, /) -> str | None:
-        """Return what to pass instead of a rejected argument, if that is known."""
-        return None
-
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         return dict(self._queue_settings)
 

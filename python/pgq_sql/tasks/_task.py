@@ -89,7 +89,6 @@ class Registry(Protocol):
     async def _async_framework_headers(self) -> Headers: ...
     def _around_call(self, job: Any, call: Callable[[], object], /) -> Callable[[], object]: ...
     def _enqueue_hints(self) -> AbstractContextManager[None]: ...
-    def _argument_hint(self, value: object, /) -> str | None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -284,7 +283,7 @@ class Task(Generic[P, R, T]):
         self._commits_alone = False
         self._children: tuple[Call, ...] = ()
         # Annotations may refer to classes that are defined after the function.
-        self._codec = cache(partial(Codec, name, with_arguments, registry._argument_hint))
+        self._codec = cache(partial(Codec, name, with_arguments))
         _defined[self] = None
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
