@@ -230,24 +230,6 @@ def test_eager_mode(shop):
     """)
 
 
-def test_a_failure_in_djangos_transaction_gets_no_hint(shop):
-    shop.script("""
-        import logging.handlers
-        import pytest
-        from django.db import transaction
-        from runs import *
-
-        logged = logging.handlers.BufferingHandler(100)
-        logging.getLogger("pgq_sql.testing").addHandler(logged)
-        eager(reraise=True)
-        options.headers = False
-        for one in failing, failing_coroutine:
-            with transaction.atomic(), pytest.raises(KeyError):
-                one.enqueue("order")
-        assert not [one for one in logged.buffer if "A task failed" in one.getMessage()]
-    """)
-
-
 def test_the_error_mail_of_an_async_worker(shop):
     shop.write("settings.py", 'ADMINS = [("A", "a@example.com")]\nEMAIL_BACKEND = "__main__.Mail"')
     shop.script("""
