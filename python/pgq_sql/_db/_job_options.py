@@ -13,6 +13,16 @@ from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ._statements import ADAPTERS, KEYS, LONGEST_MS, aware, sent_as_null
 
+PER_JOB = {
+    "priority": "priorities",
+    "delay": "delays",
+    "run_at": "run_ats",
+    "group_key": "group_keys",
+    "dedup_key": "dedup_keys",
+    "headers": "headers",
+}
+"""The options for which `Client.enqueue_many` takes a list, and the name of that list."""
+
 # Outboxes and batch items also put arguments of `enqueue` into JSON.
 _TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in OPTIONS.items()}
 

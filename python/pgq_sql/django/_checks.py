@@ -26,7 +26,6 @@ from .._schema._releases import BASE
 from ..client._internal import database_of
 from ..client._new_queues import creation_order, require_queues
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
-from ..tasks._option_faults import option_faults
 from ..tasks._registry import QUEUE_KEYWORDS
 from . import _celery_checks, _migrating, _queues, _setting_functions, _settings
 from ._connections import client
@@ -75,9 +74,6 @@ def _environment_messages() -> Iterator[checks.CheckMessage]:
             hint='To import only your own task modules, list them in PGQ["TASK_MODULES"].',
             id="pgq_sql.W003",
         )
-    for name, task in list(tasks._tasks.items()):
-        for fault in option_faults(name, task._defaults):
-            yield checks.Info(fault, id="pgq_sql.I002")
     if django.VERSION < (6,) and _settings.has_backend() and not apps.is_installed("django_tasks"):
         yield checks.Info(
             "django_tasks is not installed as an app, so it neither checks nor logs tasks",

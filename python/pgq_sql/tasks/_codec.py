@@ -16,10 +16,8 @@ from typing import Any, NoReturn
 from .._values._field import Field
 from ..errors import InvalidArgument, InvalidJson, ResultNotKept
 from ._annotations import TaskField, of_variadic
-from ._argument_hints import for_type, for_value, is_model
 from ._clients import Clients
 from ._definition import annotation_of, bound_keywords, signature
-from ._option_hints import misplaced_option
 
 ARGS = "*"
 """The payload's key for the values of `*args`. Those of `**kwargs` have their own names."""
@@ -57,12 +55,8 @@ class Codec:
         self, args: Sequence[object], kwargs: Mapping[str, object], clients: Clients
     ) -> dict[str, object]:
         """Return the payload of a call that one of `clients` will enqueue."""
-        try:
-            bound = self._bind(args, kwargs)
-        except InvalidArgument as error:
-            raise InvalidArgument(str(error), hint=self._call_hint(args, kwargs)) from None
         payload = {}
-        for key, given in bound.items():
+        for key, given in self._bind(args, kwargs).items():
             field = self._field(key)
             one = field.repeatable(given) if field.replaced else given
             try:
@@ -70,8 +64,6 @@ class Codec:
                 if clients.custom_round_trips:
                     _check_clients(field, encoded, clients, key)
             except InvalidArgument as error:
-                if hint := for_value(one, self._annotation(key)):
-                    raise type(error)(str(error), hint=hint) from error.__cause__
                 parameter = self._parameter(key)
                 if parameter.annotation is _EMPTY and not isinstance(error, InvalidJson):
                     message = f"{error}; annotate parameter {parameter.name} with its type"
@@ -140,29 +132,6 @@ class Codec:
         rest = tuple(args[len(self._positional) :])
         return bound | ({ARGS: rest} if rest else {}) | given
 
-    def _call_hint(self, args: Sequence[object], kwargs: Mapping[str, object]) -> str | None:
-        """Return the hint for arguments that do not match the signature."""
-        takes_any = _KWARGS in self._parameters
-        unexpected = [key for key in kwargs if key not in self._named and not takes_any]
-        missing = self._required - {*self._positional[: len(args)], *kwargs}
-        for key in sorted(missing):
-            model = self._annotation(key)
-            if is_model(model) and model.__pydantic_fields__.keys() & unexpected:
-                return f"Pass the model instead of its fields: {key}={model.__name__}(...)."
-        hints = [*map(misplaced_option, unexpected), *(for_type(type(one)) for one in args)]
-        if missing and (first := self._named[0]) in ("ctx", "context"):
-            hints.append(
-                f"A worker passes no context. If {first} expects one, remove that parameter,"
-                " and call current_job() or tasks.state()."
-            )
-        return next(filter(None, hints), None)
-
-    def _annotation(self, key: str) -> Any:
-        """Return the annotation of an argument, or Any if it cannot be resolved."""
-        with suppress(TypeError):
-            return annotation_of(self._name, self._function, self._parameter(key).name, Any)
-        return Any
-
     def _parameter(self, key: str) -> Parameter:
         found = self._parameters.get(key) or (key != ARGS and self._parameters.get(_KWARGS))
         if not found:
@@ -178,15 +147,13 @@ class Codec:
                 annotation = of_variadic(annotation, None if key == ARGS else key)
             field = TaskField(label, annotation)
         except TypeError as error:
-            known = for_type(self._annotation(key))
             if key in self._required:
                 advice = f"If a decorator supplies the argument, give {key} a default, such as None"
-                advice = f"{known} {advice}" if known else advice
                 raise TypeError(f"{error}. {advice}") from error.__cause__
             if key in bound_keywords(self._function):
                 raise self._unexpected(key) from error
             hint = "Omit the argument, or give the parameter a type that converts to JSON."
-            raise InvalidArgument(str(error), hint=known or hint) from error
+            raise InvalidArgument(str(error), hint=hint) from error
         return field
 
     def _unexpected(self, key: str) -> InvalidArgument:

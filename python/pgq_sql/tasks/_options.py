@@ -10,19 +10,8 @@ from .._sql_interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ..worker import Schedule
-from ._option_hints import unknown_option
 
 HEADER = "task"
-
-PER_JOB = {
-    "priority": "priorities",
-    "delay": "delays",
-    "run_at": "run_ats",
-    "group_key": "group_keys",
-    "dedup_key": "dedup_keys",
-    "headers": "headers",
-}
-"""The options for which `Client.enqueue_many` takes a list, and the name of that list."""
 
 PER_ITEM = frozenset(BatchItem.__annotations__)
 """The options that `Client.enqueue_many` takes for each job in `items`."""
@@ -60,7 +49,7 @@ class WorkerOptions(TypedDict, total=False):
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of the options after checking their names."""
     if unknown := options.keys() - JobOptions.__annotations__.keys():
-        raise unknown_option(min(unknown))
+        raise TypeError(f"unknown task option {min(unknown)}")
     if HEADER in (options.get("headers") or {}):
         raise InvalidArgument(f"the header {HEADER} is reserved for the task's name")
     return dict(options)

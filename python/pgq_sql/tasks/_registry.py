@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
 from dataclasses import replace
 from datetime import timedelta
@@ -43,7 +43,6 @@ from ..worker import Consumer, Schedule
 from ._clients import Clients
 from ._context_headers import Headers, HeadersFunction, check_headers_function
 from ._definition import check_lifespan, qualified_name
-from ._option_faults import option_faults
 from ._options import JobOptions, WorkerOptions
 from ._origins import Origin
 from ._task import AnyTask, Call, P, T, Task, TransactionalTask
@@ -292,7 +291,7 @@ class Tasks(_Registry[S]):
         FastAPI's `Depends` and an unbound method raise TypeError. A bound method uses the worker's
         own instance.
 
-        An option of the wrong type causes a UserWarning. The server checks limits at enqueue.
+        The values of the enqueue options are checked at each enqueue.
         """
         bare, chosen = (name, None) if callable(name) else (None, name)
         if not isinstance(chosen, str | None):
@@ -317,8 +316,6 @@ class Tasks(_Registry[S]):
                     f" second in module {second}",
                     hint="Pass name= to give one of them another name.",
                 )
-            for fault in option_faults(key, defaults):
-                warn(UserWarning(fault))
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
             self._tasks[key] = task_class(self, key, consumer, defaults, on_failure)
             self._origins["task", key] = origin
@@ -513,14 +510,8 @@ class Tasks(_Registry[S]):
 
     def _declaring(self, worker: W, queues: Iterable[str] | None) -> W:
         """Make the worker declare the schedules and the queues, and apply the queues' limits."""
-        from ..worker._internal import FailureOptions, TaskDeclarations
+        from ..worker._internal import TaskDeclarations
         from ._queue_options import apply_consumers
-
-        def failure_options(given: Mapping[str, Any]) -> FailureOptions:
-            retry = [key for key in given if key.startswith("retry_") and given[key] is not None]
-            return FailureOptions(
-                given.get("max_attempts"), given.get("retry_for"), "on_failure" in given, retry
-            )
 
         named = self._application is not None
         tasks = TaskDeclarations(
@@ -528,7 +519,6 @@ class Tasks(_Registry[S]):
             None if named else self.queues,
             list(self._schedules),
             self._declared_settings(),
-            {name: failure_options(task._defaults) for name, task in self._tasks.items()},
             has_chosen_queues=queues is not None,
             named_queues=self.queues,
             migrate_command=self._migrate_command(),

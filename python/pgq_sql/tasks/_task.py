@@ -25,6 +25,7 @@ from weakref import WeakKeyDictionary
 
 from .._addon_support._task_registry import enqueue_hooks
 from .._db._caller_transaction import AsyncJoinable, Joinable
+from .._db._job_options import PER_JOB
 from ..client import AsyncClient, Client, _calls
 from ..client._internal import autocommitting
 from ..client._waiting import cancellation
@@ -38,7 +39,7 @@ from ._clients import C, Clients
 from ._codec import Codec
 from ._context_headers import Headers, HeadersFunction, context_headers
 from ._failure import follow_up, with_follow_up
-from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
+from ._options import HEADER, PER_ITEM, JobOptions, checked, merged, with_items
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -47,25 +48,6 @@ Conn = TypeVar("Conn")
 
 MAX_DEPTH = 50
 """The levels below the root that `enqueue_tree` accepts by default."""
-
-_INSTEAD = {
-    **dict.fromkeys(("delay", "send", "defer"), ".enqueue(...)"),
-    **dict.fromkeys(("defer_async", "enqueue_async", "aenqueue"), ".async_enqueue(...)"),
-    **dict.fromkeys(("apply_async", "send_with_options", "configure"), ".using(...).enqueue(...)"),
-    "batch_defer": ".enqueue_many(calls)",
-    "batch_defer_async": ".async_enqueue_many(calls)",
-    "retry": "raise Retry()",
-    **dict.fromkeys(("s", "si", "signature"), ".prepare(...)"),
-}
-"""The replacements for the methods that tasks have in other queues."""
-
-_JOB_INSTEAD = {
-    "id": ".job_id",
-    **dict.fromkeys(("get", "get_result"), ".result()"),
-    **dict.fromkeys(("state", "ready", "get_status"), ".status()"),
-    **dict.fromkeys(("revoke", "abort"), ".cancel()"),
-}
-"""The replacements for the attributes that jobs have in other queues."""
 
 _METHODS = frozenset(
     ("using", "prepare", "enqueue", "async_enqueue", "enqueue_many", "async_enqueue_many")
@@ -129,14 +111,6 @@ class TaskJob(Generic[T]):
     def __post_init__(self) -> None:
         # The id belongs to the current database, which `Tasks.bind` may change later.
         object.__setattr__(self, "_clients", self.task._registry._clients)
-
-    # An __await__ that explains `await task.enqueue()` would break callers of inspect.isawaitable.
-    if not TYPE_CHECKING:
-
-        def __getattr__(self, name):
-            if name not in _JOB_INSTEAD:
-                return object.__getattribute__(self, name)
-            raise AttributeError(f"a TaskJob has no {name}; write {_JOB_INSTEAD[name]} instead")
 
     def result(self, timeout: float | timedelta | None = None) -> T:
         """Wait for the job and return its result. See `Client.wait` for the errors.
@@ -298,11 +272,6 @@ class Task(Generic[P, R, T]):
             if _definition.may_expect(self._consumer.handler, instance):
                 raise _definition.method_error(self.name)
             return self
-
-        def __getattr__(self, name):
-            if name not in _INSTEAD:
-                return object.__getattribute__(self, name)
-            raise AttributeError(f"task {self.name} has no {name}; write {_INSTEAD[name]} instead")
 
     def __repr__(self) -> str:
         return f"<Task {self.name}>"

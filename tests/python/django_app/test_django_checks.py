@@ -129,23 +129,6 @@ def test_a_task_that_takes_a_model_instance_is_an_error(project):
     assert "primary key" in printed
 
 
-def test_an_option_that_cannot_work_is_reported_without_failing(project):
-    project.write(
-        "shop/tasks.py",
-        """
-        import warnings
-        from pgq_sql.django import tasks
-
-        with warnings.catch_warnings(action="ignore"):
-            @tasks.task(queue=None, retry_delay=60)
-            def send() -> None: ...
-        """,
-    )
-    done = project.manage("check", "--fail-level", "WARNING")
-    assert "(pgq_sql.I002) task send cannot be enqueued: retry_delay must be" in done.stderr
-    assert done.stderr.count("I002") == 1
-
-
 def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
     project.write("settings.py", 'PGQ = {"SCHEMA": "jobs", "QUEUES": {"mail": {}}}')
     done = project.script("""

@@ -7,7 +7,6 @@ from decimal import Decimal
 
 import psycopg
 import pytest
-from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, BatchConsumer, Client, ResultNotKept, RunningJob, Worker
 from pgq_sql.celery import App
@@ -111,32 +110,18 @@ def test_each_driver(client, database, driver, keeps):
     assert job.result(0) == ['a "b"', "{c}"]
 
 
-@pytest.mark.parametrize(
-    ("value", "keep_done", "capabilities", "ending"),
-    [
-        (None, 1, ["worker", "observer"], None),
-        (7, 0, ["worker", "observer"], None),
-        (7, 1, ["worker", "observer"], "result=...)"),
-        (7, 1, ["worker"], "Ignore this if the job's keep_done is 0"),
-    ],
-)
-def test_only_a_value_that_may_have_been_kept_is_reported(
-    client, conn, role, caplog, value, keep_done, capabilities, ending
-):
-    tasks, dsn = Tasks(client), role()
-    for one in capabilities:
-        conn.execute("select pgq_sql.grant_access(%s, %s)", [conninfo_to_dict(dsn)["user"], one])
+@pytest.mark.parametrize("value", [None, 7])
+def test_only_a_value_is_reported_as_late(client, caplog, value):
+    tasks = Tasks(client)
 
-    @tasks.task(queue="q", keep_done=timedelta(keep_done))
+    @tasks.task(queue="q")
     def count():
         with current_job().transaction():
             return value
 
     count.enqueue()
-    with Client(dsn) as limited, tasks.bind(limited):
-        assert tasks.worker().run(until_idle=True).acked == 1
-
-    assert [one.endswith(ending) for one in late_results(caplog)] == [True] * bool(ending)
+    assert tasks.worker().run(until_idle=True).acked == 1
+    assert len(late_results(caplog)) == (value is not None)
 
 
 def test_a_celery_handle_reads_the_result(client, caplog):

@@ -103,12 +103,10 @@ def test_a_cancelled_job_has_not_expired(mode, client, conn, caplog):
 
 @in_runners("threads")
 def test_a_role_that_cannot_read_the_end_of_a_job(mode, client, conn, role, caplog):
-    caplog.set_level(logging.INFO, "pgq_sql.worker")
     dsn = role()
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [conninfo_to_dict(dsn)["user"]])
     job_id = client.enqueue("q").job_id
     with Client(dsn) as restricted, mode.running(restricted, hang, **OFTEN):
         expire(client, conn, job_id)
-        wait_until(lambda: "may have expired or been cancelled" in caplog.text, WAIT_TIMEOUT)
-    assert "the capability observer" in caplog.text
+        wait_until(lambda: "lease lost" in caplog.text, WAIT_TIMEOUT)
     assert not expiries(caplog)

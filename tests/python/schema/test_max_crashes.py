@@ -1,7 +1,6 @@
 """How a job that keeps killing its workers is reported, and max_crashes outside SQL."""
 
 import html
-import logging
 import re
 from datetime import timedelta
 
@@ -15,7 +14,7 @@ from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 from support.install.upgrade import column, migrate
 from support.postgres.servers import wait_until
-from support.worker.workers import crash, messages, running
+from support.worker.workers import crash, running
 
 
 @pytest.fixture
@@ -60,21 +59,17 @@ def test_the_dashboard_links_to_the_job(client, job_id, database, hidden):
         assert (f'{job_id}">Job {job_id} crashed 3 times' in web.get("/tasks").text) != hidden
 
 
-def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplog):
+def test_abandoned_leases_count(client, job_id, caplog):
     _log_once.cache_clear()  # other tests cause the same warning
     crash(client, job_id, times=2)
     client.alter_queue("q", max_crashes=4, visibility_timeout=timedelta(seconds=1))
     client.change_jobs("reconfigure", {"queue": "q"})
-    warned = {}
 
-    def abandon(job):
-        logged = "".join(messages(caplog.records, logging.WARNING))
-        warned[job.attempt] = f"job {job_id} in queue q: task resize: starting attempt" in logged
+    def abandon(_):
         raise AbandonLease
 
     with running(Worker(client, {"q": abandon})):
         wait_until(lambda: client.get_job(job_id).state == "dead")
-    assert warned == {3: False, 4: True}
     assert (
         f"dead-lettering job {job_id}: max_crashes reached: the job crashed 4 times in a row"
         in caplog.messages

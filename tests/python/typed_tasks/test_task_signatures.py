@@ -234,23 +234,20 @@ def test_an_optional_parameter_may_name_a_class_that_is_defined_after_the_first_
         ("depends_on", [], [[]]),
     ],
 )
-def test_an_option_warns_if_an_enqueue_would_reject_it(client, option, wrong, right):
+def test_an_enqueue_rejects_an_invalid_option_of_the_task(client, option, wrong, right):
     def define(value):
         return Tasks(client).task("f", **{"queue": "q", option: value})(lambda: None)
 
     for value in wrong:
-        with pytest.warns(UserWarning, match=f"task f cannot be enqueued: {option} must") as caught:
-            task = define(value)
-        assert [one.filename for one in caught] == [__file__]
+        task = define(value)
         with pytest.raises((TypeError, PgqError, psycopg.DataError)):
             task.enqueue()
     for value in right:
         assert define(value).enqueue().outcome == "inserted"
 
 
-def test_retry_for_warns_if_no_retry_is_allowed(client):
-    with pytest.warns(UserWarning, match="retry_for requires"):
-        task = Tasks(client).task("f", queue="q", retry_for=HOUR, max_attempts=1)(lambda: None)
+def test_an_enqueue_rejects_retry_for_if_no_retry_is_allowed(client):
+    task = Tasks(client).task("f", queue="q", retry_for=HOUR, max_attempts=1)(lambda: None)
     with pytest.raises(InvalidArgument, match="contradicts"):
         task.enqueue()
 
@@ -284,15 +281,3 @@ def test_an_error_names_both_modules_of_a_duplicate():
     exec(source, {"tasks": tasks, "__name__": "shop.tasks"})
     with pytest.raises(InvalidArgument, match=r"(?s)module shop\.tasks.*module blog\.tasks.*name="):
         exec(source, {"tasks": tasks, "__name__": "blog.tasks"})
-
-
-def test_an_error_names_the_replacement_for_a_method_of_celery():
-    task = Tasks(Client()).task("f")(lambda: None)
-    for name, message in {
-        "delay": r"task f has no delay; write \.enqueue\(",
-        "apply_async": r"write \.using\(\.\.\.\)\.enqueue",
-        "s": r"write \.prepare",
-        "other": "'Task' object has no attribute 'other'",
-    }.items():
-        with pytest.raises(AttributeError, match=message):
-            getattr(task, name)

@@ -1,7 +1,6 @@
 """The schedules and queues that a worker declares at start-up, also during a rollout."""
 
 import asyncio
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
@@ -19,8 +18,6 @@ from pgq_sql import (
 )
 from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
-from support.postgres.servers import wait_until
-from support.worker.workers import running, set_timings
 
 OLD, NEW = "0 0 29 2 *", "0 1 29 2 *"
 
@@ -96,31 +93,6 @@ def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
     assert "refused schedules" in findings(client)
     assert start(new) == {}
     start(old, prune_schedules=True, force_schedules=True)
-    assert stored(conn) == old
-
-
-def test_a_refused_worker_warns_until_its_schedules_are_restored(
-    start, limited, conn, caplog, monkeypatch
-):
-    def wait_for_reminders():
-        caplog.clear()
-        wait_until(lambda: caplog.text.count("schedule changed: still not") >= 2)
-        assert "schedule same" not in caplog.text
-
-    old, new = {"changed": OLD, "same": OLD}, {"changed": NEW, "same": OLD}
-    start(old)
-    start(new)
-    set_timings(monkeypatch, refusal_reminder=0.05)
-    with running(application(limited, old).worker()):
-        wait_for_reminders()
-        conn.execute(
-            "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '2 h'::interval"
-        )
-        wait_for_reminders()
-        assert stored(conn) == new
-
-        start(old)
-        wait_until(lambda: "pgq-refused-schedules" not in {t.name for t in threading.enumerate()})
     assert stored(conn) == old
 
 

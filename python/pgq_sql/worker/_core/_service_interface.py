@@ -8,13 +8,6 @@ from typing import NamedTuple, Protocol
 from .._job._held_job import HeldJob
 
 
-class Refusals(Protocol):
-    """Keeps warning about the schedules that the database refused at start-up."""
-
-    def start(self, refused: set[str]) -> None: ...
-    def close(self) -> None: ...
-
-
 class Reports(Protocol):
     """Reports the worker's state while it runs."""
 
@@ -32,24 +25,15 @@ class Sweeps(Protocol):
     def close(self) -> None: ...
 
 
-class Advice(Protocol):
-    """Logs advice to the operator about failed jobs, each with the outcome retried or dead."""
-
-    def check(self, failures: Sequence[tuple[HeldJob, str]]) -> None: ...
-
-
 class Services(NamedTuple):
     """The services of one run of a worker."""
 
-    declare: Callable[[Collection[str], bool], set[str]]
-    """Runs before the first claim. It receives the queues, and whether they must exist. It
-    returns the names of the refused schedules."""
+    declare: Callable[[Collection[str], bool], None]
+    """Runs before the first claim. It receives the queues, and whether they must exist."""
     stop_declaring: Callable[[], None]
     """Ends the wait of the schedules whose queues were missing."""
-    refusals: Refusals
     reports: Reports
     sweeps: Sweeps
-    advice: Advice
     result_dropped: Callable[[HeldJob], None]
     """Receives each job whose handler has returned a value after its own ack."""
     jobs_gone: Callable[[Sequence[HeldJob]], None]

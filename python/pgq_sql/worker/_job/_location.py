@@ -63,16 +63,6 @@ def loop_of(jobs: Iterable[HeldJob]) -> asyncio.AbstractEventLoop | None:
     return next((job._state.loop() for job in jobs if job._state.loop is not None), None)
 
 
-def is_task_of(job: HeldJob, task: asyncio.Task[Any] | None) -> bool:
-    """Return whether the task runs the job's handler or, from Python 3.12, was created by it."""
-    if task is None:
-        return False
-    if hasattr(task, "get_context") and task.get_context().get(current_work) is job:
-        return True
-    _, own_task = job._state.runs_in or (None, None)
-    return own_task is not None and own_task() is task
-
-
 def continuing_here(*, is_task: bool) -> ExitStack:
     """Record until the block ends that the handler waits for the calling thread or task."""
     stack = ExitStack()

@@ -249,16 +249,29 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
         listed = options.dead_letter_on
         return isinstance(one, listed) or isinstance(error, listed) or is_fatal(job, one)
 
-    def failed_with_reason(verb: Verb, delay: timedelta | None = None) -> Settlement:
-        if len(members(error)) > 1:
-            return _failed(job, verb, error, describe(error, package), delay)
-        return _failed(job, verb, chosen, describe_reason(chosen, package), delay)
-
     chosen = deciding_member(error, dead_letters)
     if isinstance(chosen, PauseGroup):
         return _paused(job, checked_pause(chosen.duration, chosen.until))
     if job._claim.is_acked:
         return _failed(job, "ack", error, describe(error, package))
+    if (requested := _requested(job, error, chosen, package)) is not None:
+        return requested
+    if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:
+        return _failed(job, "dead_letter", chosen, describe(chosen, package))
+    verb: Verb = "dead_letter" if dead_letters(chosen) else "retry"
+    return _failed(job, verb, error, describe(error, package))
+
+
+def _requested(
+    job: HeldJob, error: BaseException, chosen: BaseException, package: str
+) -> Settlement | None:
+    """Return the settlement that `chosen` asks for, or None if it is an ordinary exception."""
+
+    def failed_with_reason(verb: Verb, delay: timedelta | None = None) -> Settlement:
+        if len(members(error)) > 1:
+            return _failed(job, verb, error, describe(error, package), delay)
+        return _failed(job, verb, chosen, describe_reason(chosen, package), delay)
+
     match chosen:
         case Retry():
             delay = None if chosen.delay is None else checked_delay(chosen.delay)
@@ -275,10 +288,7 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return Settlement(job, "release", delay=checked_delay(chosen.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
-    if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:
-        return _failed(job, "dead_letter", chosen, describe(chosen, package))
-    verb: Verb = "dead_letter" if dead_letters(chosen) else "retry"
-    return _failed(job, verb, error, describe(error, package))
+    return None
 
 
 def _paused(job: HeldJob, pause: Pause) -> Settlement:

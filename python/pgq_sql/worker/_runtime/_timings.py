@@ -46,9 +46,7 @@ class Timings:
     min_stall: float = 0.5
     """The shortest stall that is logged. A busy machine causes shorter ones."""
     loop_check: float = 1.0
-    """The time between the checks for a blocked event loop, or for an exhausted executor."""
-    executor_reminder: float = 300.0
-    """The minimum time between the warnings about an exhausted executor."""
+    """The time between the checks for a blocked event loop."""
     ping_interval: float = 30.0
     """The idle time after which the listener checks its connection."""
     probe_timeout: float = 5.0
@@ -59,8 +57,6 @@ class Timings:
     """The delay of the first report, which would otherwise compete with the first claim."""
     final_report_timeout: float = 0.5
     """The wait of a stopping worker for its final report, and for the announcement of its stop."""
-    refusal_reminder: float = 300.0
-    """The time between the warnings about a refused schedule."""
     first_sweep: float = 5.0
     """The delay before a worker first asks whether a sweep is due."""
     long_call_timeout: float = 300.0

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from .._core._access import DatabaseAccess
 from .._core._features import Feature
 from .._job._held_job import HeldJob
-from .._runtime._log import log_job
+from .._runtime._log import log, log_job
 from .._runtime._outage import one_line
 
 # Unlike dead_jobs, get_result also finds a job that went to a dead-letter queue.
@@ -19,7 +19,6 @@ from pg_catalog.unnest(%(ids)s::bigint[]) id, {schema}.get_result(id) r"""
 _EXPIRED = (
     "the job expired before it finished, and is dead. expires_in also applies to a running job"
 )
-_UNKNOWN = "the job may have expired or been cancelled, but this worker cannot read its end: %s"
 
 
 def log_expired(access: DatabaseAccess, jobs: Sequence[HeldJob]) -> None:
@@ -28,20 +27,14 @@ def log_expired(access: DatabaseAccess, jobs: Sequence[HeldJob]) -> None:
     That answer is the same after a cancel, and a claim does not return the job's deadline.
     """
     if Feature.RESULTS not in access.features:
-        _log_unknown(jobs, "that requires get_result and the capability observer")
-        return
+        return  # the role lacks the capability observer
     try:
         with access.session() as session:
             rows = session.select(_REASONS, ids=[job.job_id for job in jobs])
     except Exception as error:  # a diagnosis must not stop the worker
-        _log_unknown(jobs, one_line(error))
+        log.debug("could not read why jobs have ended: %s", one_line(error))
         return
     expired = {job_id for job_id, reason in rows if reason == "expired"}
     for job in jobs:
         if job.job_id in expired:
             log_job(logging.ERROR, job, _EXPIRED)
-
-
-def _log_unknown(jobs: Sequence[HeldJob], cause: str) -> None:
-    for job in jobs:
-        log_job(logging.INFO, job, _UNKNOWN, cause)

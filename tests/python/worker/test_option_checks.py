@@ -1,4 +1,4 @@
-"""A worker's options that have the wrong type or no effect."""
+"""A worker's options that have the wrong type or conflict."""
 
 import asyncio
 import logging
@@ -68,23 +68,6 @@ def test_two_definitions_of_a_schedule_are_rejected(client, conn):
     assert conn.execute("select from pgq_sql.schedules").fetchall() == []
     Worker(client, {"q": id}, schedules=[yearly, yearly]).run(until_idle=True)
     assert conn.execute("select cron from pgq_sql.schedules").fetchall() == [("@yearly",)]
-
-
-@pytest.mark.filterwarnings("error")
-@pytest.mark.parametrize(
-    ("handler", "options", "expected"),
-    [
-        (id, {"processes": 1, "concurrency": 4}, "concurrency=4 has no effect"),
-        (id, {"processes": 1, "max_abandoned": 0}, "max_abandoned has no effect"),
-        (id, {"listen": False, "listener_dsn": "dbname=unused"}, "listener_dsn has no effect"),
-        (Consumer(id, limit=9), {}, "limit=9 cannot be reached"),
-        (BatchConsumer(id, size=1001), {}, "size=1001 cannot be reached"),
-    ],
-)
-def test_an_overridden_option_is_logged(client, caplog, handler, options, expected):
-    Worker(client, {"q": handler}, **options).run(until_idle=True)
-    (message,) = logged(caplog)
-    assert expected in message
 
 
 @pytest.mark.filterwarnings("error")
