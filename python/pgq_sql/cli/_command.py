@@ -2,30 +2,31 @@
 
 import inspect
 import sys
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 from functools import cached_property, wraps
 from inspect import Parameter
 from typing import Annotated, Any, get_args
 
 import typer
-from psycopg.errors import QueryCanceled
 
 from .._db._conninfo import Login, Target, with_login
 from .._db._dsn_errors import has_password
 from .._schema._install import SCHEMA
 from ..client import Client
 from ._connection import open_client, warn_of_missing_shards
-from ._host import current_host
+from ._host import Host, current_host
 from ._input.options import OptionGroup
-from ._output.messages import FAILED, STRAY_DSN, fail, format_error
+from ._output.messages import FAILED, STRAY_DSN, fail
 from ._output.tables import Table
 from ._output.values import print_json
 from ._queue_names import completions, suggesting_queue
 from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
 
 _Argument = type(typer.Argument())
+_Groups = dict[str, tuple[OptionGroup, list[Parameter]]]
+"""Each option group of a command with its options, by the name of its parameter."""
 
 _DSN = typer.Option(envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables.")
 _SCHEMA = typer.Option(help="Schema in which pgq_sql is installed.")
@@ -145,15 +146,7 @@ def command(
     """
 
     def decorate(function: Callable[..., Result | None]) -> Callable[..., None]:
-        parameters = [_parameter("context", typer.Context, Parameter.empty)]
-        groups: dict[str, tuple[OptionGroup, list[Parameter]]] = {}
-        for own in list(inspect.signature(function, eval_str=True).parameters.values())[1:]:
-            if isinstance(group := own.annotation.__metadata__[0], OptionGroup):
-                options = [_optional(*option) for option in group.options.items()]
-                groups[own.name] = group, options
-                parameters += options
-            else:
-                parameters.append(own.replace(kind=Parameter.KEYWORD_ONLY))
+        parameters, groups = _own_parameters(function)
         _add_queue_conventions(parameters)
         for name, (annotation, default) in COMMON_OPTIONS.items():
             if annotation := overrides.get(name, annotation):
@@ -165,34 +158,17 @@ def command(
             if any(has_password(str(values.get(name))) for name in _NAMES_OF_QUEUES):
                 # No queue can have this name, and the error for a missing queue would quote it.
                 fail(STRAY_DSN, FAILED)
-            common = {name: values.pop(name, one[1]) for name, one in COMMON_OPTIONS.items()}
-            for name, value in _connection_options(context).items():
-                if name not in context.params:
-                    raise typer.BadParameter(f"--{name} cannot be used with {context.info_name}")
-                common[name] = value
-            for name, (group, options) in groups.items():
-                given = {
-                    option.name: value
-                    for option in options
-                    if (value := values.pop(option.name)) is not option.default
-                }
-                values[name] = group.value_of(given)
+            common = _take_common_options(context, values)
+            _combine_groups(groups, values)
             lists_all_shards = capability == "observer" and not _names_queue_or_job(values)
             with ExitStack() as cleanup:
                 invocation = Invocation(context, capability, cleanup, lists_all_shards, **common)
                 if host := current_host.get():
-                    invocation.reject(
-                        f"with {host.name}, which reads the settings", *CONNECTION_OPTIONS
-                    )
                     # A command without --schema does not work on an existing installation.
-                    uses_settings = overrides.get("schema", True)
-                    invocation.dsn, invocation.schema, invocation.login = (
-                        host.database() if uses_settings else ("", SCHEMA, None)
-                    )
-                hint = "".join(group.timeout_hint(context.params) for group, _ in groups.values())
+                    _connect_as_host(invocation, host, bool(overrides.get("schema", True)))
                 # None follows a PGQ_DSN that a module of the application sets on import.
                 target = invocation.target if invocation.names_database else None
-                with suggesting_queue(target, invocation.schema), timeout_hint(hint):
+                with suggesting_queue(target, invocation.schema):
                     result = function(invocation, **values)
             if result is not None:
                 result.print(common["as_json"])
@@ -206,21 +182,53 @@ def command(
     return decorate
 
 
+def _own_parameters(function: Callable[..., object]) -> tuple[list[Parameter], _Groups]:
+    """Return a function's parameters for Typer, with the options of each group in its place."""
+    parameters = [_parameter("context", typer.Context, Parameter.empty)]
+    groups: _Groups = {}
+    for own in list(inspect.signature(function, eval_str=True).parameters.values())[1:]:
+        if isinstance(group := own.annotation.__metadata__[0], OptionGroup):
+            options = [_optional(*option) for option in group.options.items()]
+            groups[own.name] = group, options
+            parameters += options
+        else:
+            parameters.append(own.replace(kind=Parameter.KEYWORD_ONLY))
+    return parameters, groups
+
+
+def _take_common_options(context: typer.Context, values: dict[str, Any]) -> dict[str, Any]:
+    """Remove and return the common options, including those that precede the command."""
+    common = {name: values.pop(name, default) for name, (_, default) in COMMON_OPTIONS.items()}
+    for name, value in _connection_options(context).items():
+        if name not in context.params:
+            raise typer.BadParameter(f"--{name} cannot be used with {context.info_name}")
+        common[name] = value
+    return common
+
+
+def _combine_groups(groups: _Groups, values: dict[str, Any]) -> None:
+    """Replace the values of each group's options with the value of its parameter."""
+    for name, (group, options) in groups.items():
+        given = {
+            option.name: value
+            for option in options
+            if (value := values.pop(option.name)) is not option.default
+        }
+        values[name] = group.value_of(given)
+
+
+def _connect_as_host(invocation: Invocation, host: Host, uses_settings: bool) -> None:
+    """Replace the connection options with the host's database."""
+    invocation.reject(f"with {host.name}, which reads the settings", *CONNECTION_OPTIONS)
+    invocation.dsn, invocation.schema, invocation.login = (
+        host.database() if uses_settings else ("", SCHEMA, None)
+    )
+
+
 def _names_queue_or_job(values: dict[str, Any]) -> bool:
     """Return whether a command's arguments or its filter restrict it to given queues or a job."""
     given = values | values.get("job_filter", {})
     return any(given.get(name) for name in (*_NAMES_OF_QUEUES, "job_id"))
-
-
-@contextmanager
-def timeout_hint(hint: str) -> Iterator[None]:
-    """Report a cancelled statement with the hint, if there is one."""
-    try:
-        yield
-    except QueryCanceled as error:
-        if not hint:
-            raise
-        fail(f"{format_error(error).rstrip('.')}. {hint}", FAILED)
 
 
 def _given(context: Any) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Commands fetch only what they show, and state the cost of a large transaction first."""
+"""Commands fetch only what they show."""
 
 import json
 import tracemalloc
@@ -8,16 +8,7 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client
-from pgq_sql.cli._operations import large_transactions
-from support.commands.cli import assert_usage_error, pgq, pgq_json
-
-NOTICE = "more than 3 jobs in one transaction, which can delay workers."
-BATCHES = "add --older-than 0"
-
-
-@pytest.fixture(autouse=True)
-def small_threshold(monkeypatch):
-    monkeypatch.setattr(large_transactions, "LARGE", 3)
+from support.commands.cli import pgq, pgq_json
 
 
 def kill(client, n, queue="q", payload=None):
@@ -63,123 +54,41 @@ def test_a_table_shows_the_task_of_a_large_dead_letter(client, database):
     assert pgq(database, "jobs", "q").out.splitlines()[1].split()[1:3] == ["q", "send"]
 
 
-@pytest.mark.parametrize("command", ["redrive", "discard"])
-@pytest.mark.parametrize(
-    ("dead", "options", "is_large"),
-    [
-        (4, "", True),
-        (3, "", False),
-        (5, "-n 4", True),
-        (5, "-n 3", False),
-        (4, "--dry-run", False),
-        (4, "--older-than 0", False),
-    ],
-)
-def test_only_a_large_transaction_has_a_notice(client, database, command, dead, options, is_large):
-    kill(client, dead)
-    result = pgq(database, command, "--queue", "q", "--yes", "--json", *options.split())
-    assert (NOTICE in result.err, BATCHES in result.err) == (is_large, is_large)
-    assert json.loads(result.out)
-    left = {"-n 4": 1, "-n 3": 2, "--dry-run": 4}.get(options, 0)
-    assert client.queue_stats("q").dead == left
-
-
-def test_a_large_replay_has_a_notice(client, database):
-    client.create_queue("mails", dead_letter_queue="q")
-    for options in [], ["--older-than", "0"]:
-        kill(client, 4, "mails")
-        assert (BATCHES in pgq(database, "redrive", "--letters", "q", *options).err) != any(options)
-        assert client.purge_queue("mails") == 4
-
-
-def test_the_dead_jobs_of_a_dropped_queue_count(client, database):
-    kill(client, 4)
-    client.drop_queue("q", force=True)
-    result = pgq(database, "discard", "--queue", "q", "--yes")
-    assert (NOTICE in result.err, result.out) == (True, "4 dead jobs discarded\n")
-
-
-def test_a_large_purge_advises_a_pause(client, database):
-    client.create_queue("other")
-
-    def purge(in_q, in_other):
-        client.enqueue_many("q", [1] * in_q)
-        client.enqueue_many("other", [1] * in_other)
-        return pgq(database, "purge", "q", "other", "--yes").err
-
-    assert purge(2, 1) == ""
-    assert purge(2, 2).endswith("pgq pause other q\n")
-    client.pause_queue("q")
-    assert purge(2, 2).endswith("pgq pause other\n")
-    client.pause_queue("other")
-    assert purge(2, 2).endswith(f"{NOTICE}\n")
-
-
-@pytest.mark.parametrize("command", ["purge q", "discard --queue q"])
-def test_the_notice_precedes_the_question(client, database, command):
-    assert_usage_error(command)
-    kill(client, 4)
-    client.enqueue_many("q", [1] * 4)
-    with patch("pgq_sql.cli._input.options.sys") as terminal:
-        terminal.stdin.isatty.return_value = True
-        err = pgq(database, *command.split(), text="n\n", fails=True).err
-    assert err.index(NOTICE) < err.index("Permanently delete")
-    assert len(client.list_jobs()) == 8
-
-
-def assert_lists_and_notices(client, dsn):
-    """Return the notice of a discard, after checking a list and the other notices."""
+def assert_lists(client, dsn):
     kill(client, 4, payload=[7])
     assert pgq(dsn, "dead").out.count("[7]") == 4
-    for command in "redrive --queue q", "purge q":
-        assert NOTICE in pgq(dsn, *command.split(), "--yes").err
-    kill(client, 4)
-    return pgq(dsn, "discard", "--queue", "q", "--yes").err
 
 
 def test_through_a_router(cluster):
     cluster.place("q", 1)
     with Client(cluster.shards[1]) as shard:
-        assert NOTICE in assert_lists_and_notices(shard, cluster.dsn)
+        assert_lists(shard, cluster.dsn)
 
 
 def test_admin_suffices(client, conn, role):
     dsn = role()
     conn.execute("select pgq_sql.grant_access(%s, 'admin')", [conninfo_to_dict(dsn)["user"]])
-    assert NOTICE in assert_lists_and_notices(client, dsn)
+    assert_lists(client, dsn)
 
 
 @pytest.mark.parametrize(
-    ("command", "advised"),
+    ("command", "is_advised"),
     [
-        ("jobs --task t", ["--queue", "--state"]),
-        ("jobs q --task t", ["--state"]),
-        ("jobs -q q --state dead", []),
-        ("jobs q --by-error", []),
-        ("dead --task t", ["--queue"]),
-        ("cancel 1", []),
-        ("cancel --queue q --yes", ["--state"]),
-        ("redrive --queue q --older-than 0", []),
-        ("redrive --letters q --task t", []),
-        ("redrive --letters q", ["--older-than"]),
-        ("discard --queue q --yes", ["--older-than"]),
+        ("redrive --queue q --older-than 0", False),
+        ("discard 1", False),
+        ("redrive --letters q", True),
+        ("discard --queue q --yes", True),
     ],
 )
-def test_a_timeout_advises_only_options_that_can_be_added(client, conn, database, command, advised):
+def test_a_timeout_on_a_whole_queue_advises_batches(client, conn, database, command, is_advised):
     with conn.transaction():
-        conn.execute("lock table pgq_sql.job, pgq_sql.dead_job")
+        # A discard must get past its first reads. A replay without dead letters only reads.
+        mode = "exclusive" if command.startswith("discard") else "access exclusive"
+        conn.execute(f"lock table pgq_sql.job, pgq_sql.dead_job in {mode} mode")
         env = {"PGOPTIONS": "-c statement_timeout=300ms"}
         err = pgq(database, *command.split(), env=env, fails=True).err
     assert "statement timeout" in err
-    assert [word.rstrip(",") for word in err.split() if word.startswith("--")] == advised
-
-
-def test_a_timeout_of_a_shortened_pattern_advises_the_whole_one(client, conn, database):
-    with conn.transaction():
-        conn.execute("lock table pgq_sql.job, pgq_sql.dead_job")
-        env = {"PGOPTIONS": "-c statement_timeout=300ms"}
-        err = pgq(database, "redrive", "--error-pattern", "no us…", env=env, fails=True).err
-    assert "pgq dead --by-error --json" in err
+    assert ("add --older-than 0" in err) == is_advised
 
 
 def test_a_backslash_that_is_no_escape_needs_no_count_of_all_errors(client, database):

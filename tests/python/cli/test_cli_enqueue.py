@@ -129,7 +129,7 @@ class TestEnqueue:
         text = "1\n" * enqueue.BATCH + f'"{"x" * 200}"\n'
         result = pgq(database, "enqueue", "q", "--many", "-", fails=True, text=text)
         assert (result.code, result.out) == (1, "")
-        assert f"line {enqueue.BATCH + 1}:" in result.err
+        assert f"line {enqueue.BATCH + 1}, sent as item 1:" in result.err
         assert result.err.count("\n") == 1
         assert client.list_jobs() == []
 
@@ -169,7 +169,7 @@ class TestEnqueue:
         file.write_text('{"id": 7}\n\n{"id": ""}\n')
         options = ("--many", str(file), "--external-id-field", "id")
         result = pgq(database, "enqueue", "q", *options, fails=True)
-        assert result.err.endswith("line 3. Correct this line.\n")
+        assert "line 3, sent as item 2" in result.err
         assert client.list_jobs() == []
 
     def test_groups(self, monkeypatch, database, client, tmp_path):

@@ -96,12 +96,6 @@ def test_confirmation_and_progress_on_a_terminal(dsn):
         assert b"5/5" in read_until(terminal, b"5 jobs cancelled")
 
 
-def test_a_missing_queue_that_looks_like_a_job_id_gets_a_hint(dsn):
-    assert "pgq resume-jobs 124" in pgq(dsn, "resume", "124", fails=True).err
-    assert "pgq suspend 124 5" in pgq(dsn, "pause", "124", "5", fails=True).err
-    assert "resume-jobs" not in pgq(dsn, "resume", "q124", fails=True).err
-
-
 def test_listings_can_start_with_the_newest_job(database, client, monkeypatch):
     def ids(*arguments):
         return [job["job_id"] for job in pgq_json(database, *arguments, "--newest")]

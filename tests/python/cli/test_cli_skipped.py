@@ -9,7 +9,7 @@ import pytest
 from pgq_sql import Client
 from pgq_sql.cli._commands import dead
 from pgq_sql.cli._operations import changes
-from support.commands.cli import UNREACHABLE, pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 
 
 @pytest.fixture
@@ -52,7 +52,6 @@ def test_a_printed_error_selects_its_group(database, client):
     }
     kill(client, "no user 4 there")
     assert "2 error groups" in pgq(database, "redrive", "--error-pattern", "no…", fails=True).err
-    assert "--error-pattern 'no user #'" in pgq(database, "redrive", "--error-has", "no user #").err
 
 
 def test_by_error_takes_a_filter(database, client):
@@ -191,9 +190,3 @@ def test_a_confirmation_covers_only_the_jobs_that_it_counted(database, client, m
     assert pgq_json(database, "discard", "--error-pattern", "timeout") == {"discarded": 3}
     assert questions == ["Permanently discard 2 jobs?", "Permanently discard 3 jobs?"]
     assert [job.job_id for job in client.find_jobs({})] == newer
-
-
-def test_retry_suggests_redrive():
-    result = pgq(UNREACHABLE, "retry", "7", fails=True)
-    assert result.code == 2
-    assert "pgq redrive" in result.err

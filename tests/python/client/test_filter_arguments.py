@@ -85,10 +85,10 @@ def test_a_command_applies_every_argument(client, database):
     assert payloads(client) == [{"a": 1}, {"b": "x=y"}]
 
 
-def test_a_search_that_times_out_says_how_to_narrow_it(database, conn):
+def test_a_search_that_times_out_fails(database, conn):
     with conn.transaction():
         conn.execute("lock table pgq_sql.dead_job")
         env = {"PGOPTIONS": "-c statement_timeout=1s"}
         result = pgq(database, "jobs", "--any-argument", "ada", env=env, fails=True)
     assert result.code == 1
-    assert "statement timeout. If the search takes too long, narrow it with --queue" in result.err
+    assert "statement timeout" in result.err

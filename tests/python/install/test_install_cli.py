@@ -86,10 +86,7 @@ def test_a_downgrade_requires_the_flag(database: str) -> None:
         (("sql", "--to", "0999"), "no release 0999"),
         (("migrate", "--downgrade"), "--downgrade needs --to"),
         (("migrate", "--nonsense"), "no such option"),
-        (("migrate", "--dry-run"), "pgq migrate --check"),
         (("nonsense",), "no such command"),
-        (("install",), "no such command 'install'. To install or upgrade the schema: pgq migrate"),
-        (("send",), "no such command 'send'. To add a job: pgq enqueue"),
     ],
 )
 def test_wrong_usage(arguments: tuple[str, ...], message: str, database: str) -> None:

@@ -68,7 +68,7 @@ def doctor(ctx: Invocation) -> Result:
             findings += _check_notifications(client)
     except VersionMismatch as error:
         hint = error.hint or ""
-        if error._names_pgq_migrate:
+        if error._migration_helps:
             host = current_host.get()
             hint = host.migrate_hint if host else f"{hint} {_WITHOUT_PYTHON}"
         findings = [Finding("error", "does not fit", "schema", str(error), hint)]

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
+from ..._db._job_options import PER_JOB
 from ...client._internal import database_of
 from ...errors import PgqError, _fields_of
 from ...models import Outcome
@@ -21,16 +22,6 @@ from .._output.values import pluralize
 
 BATCH = 1000
 """The number of jobs per statement with `--many`."""
-
-ARRAYS = {
-    "priority": "priorities",
-    "delay": "delays",
-    "run_at": "run_ats",
-    "headers": "headers",
-    "group_key": "group_keys",
-    "dedup_key": "dedup_keys",
-}
-"""The options that `enqueue_many` takes as arrays, with the name of each array."""
 
 
 @command("producer")
@@ -119,12 +110,12 @@ def _enqueue_batches(
 ) -> list[Outcome]:
     """Enqueue the jobs in batches, all in one transaction."""
     client, count = ctx.client, len(given)
-    common = {name: value for name, value in options.items() if name not in ARRAYS}
+    common = {name: value for name, value in options.items() if name not in PER_JOB}
     arrays: dict[str, Any] = {"payloads": list(given.values())}
-    arrays |= {ARRAYS[name]: [value] * count for name, value in options.items() if name in ARRAYS}
+    arrays |= {PER_JOB[name]: [value] * count for name, value in options.items() if name in PER_JOB}
     for name, values in per_job.items():
-        if name in ARRAYS:
-            arrays[ARRAYS[name]] = values
+        if name in PER_JOB:
+            arrays[PER_JOB[name]] = values
         else:
             arrays["items"] = [{name: value} for value in values]
     # A router commits each call, so only a single call is atomic.
@@ -139,12 +130,10 @@ def _enqueue_batches(
             try:
                 results += client.enqueue_many(queue, conn=conn, **batch, **common)
             except PgqError as error:
-                # The server numbers the items of each batch from 1. Name the input line instead.
+                # The server numbers the items of each batch from 1. Also name the input line.
                 if item := _fields_of(error).item:
                     line = list(given)[first + int(item) - 1]
-                    # No field has the rest of the detail or the hint, so their text is edited.
-                    error.detail = line + (error.detail or "").removeprefix(f"item {item}")
-                    error.hint = error.hint and error.hint.replace("element of items", "line")
+                    error.detail = f"{line}, sent as {error.detail}"
                 raise
             show(len(results))
     return [replace(job, ordinal=number) for number, job in enumerate(results, 1)]

@@ -95,28 +95,7 @@ FILTER_OPTIONS: dict[str, object] = {
 """The option for each key of `JobFilter`."""
 
 
-def _timeout_hint(parameters: Mapping[str, object]) -> str:
-    """Name the options that would narrow a search, among those that the user can still add."""
-    given = {name for name, value in parameters.items() if value}
-    if given & {"job_ids", "dead_ids", "ids"}:
-        return ""  # ids need no search
-    if str(parameters.get("error_pattern")).endswith("…"):
-        listing = "jobs" if parameters.get("state") == "retrying" else "dead"
-        return (
-            "Completing a shortened pattern reads all errors in one statement."
-            f" Copy the whole pattern from: pgq {listing} --by-error --json"
-        )
-    options = []
-    if not given & {"queue", "queue_argument", "letters"}:
-        options.append("--queue")
-    # --by-error implies the state.
-    if "state" in parameters and not given & {"state", "by_error"}:
-        options.append("--state")
-    narrow = f"narrow it with {' and '.join(options)}, or " if options else ""
-    return f"If the search takes too long, {narrow}raise statement_timeout."
-
-
-_GROUP = OptionGroup(FILTER_OPTIONS, combine={"arguments": _arguments}, timeout_hint=_timeout_hint)
+_GROUP = OptionGroup(FILTER_OPTIONS, combine={"arguments": _arguments})
 Filter = Annotated[JobFilter, _GROUP]
 FilterWithoutState = Annotated[JobFilter, _GROUP.without("state")]
 

@@ -27,8 +27,6 @@ class OptionGroup:
     options: Mapping[str, object]
     combine: Mapping[str, Callable[[list[str]], object]] = field(default_factory=dict)
     """For a repeatable option, the function that makes one value of its occurrences."""
-    timeout_hint: Callable[[Mapping[str, object]], str] = lambda _: ""
-    """Returns the advice after a cancelled statement, given all parameters of the command."""
 
     def without(self, *names: str) -> Self:
         """Return a group that lacks the named options."""
@@ -136,13 +134,9 @@ def names_to_reset(
     return names
 
 
-def confirm(question: str, *, yes: bool, notice: Callable[[], None] = lambda: None) -> None:
-    """Ask for confirmation unless `--yes` was given. Fail if stdin is not a terminal.
-
-    `notice` prints what the user should know first. It may connect, so it follows the usage error.
-    """
+def confirm(question: str, *, yes: bool) -> None:
+    """Ask for confirmation unless `--yes` was given. Fail if stdin is not a terminal."""
     if not yes and not sys.stdin.isatty():
         raise typer.BadParameter(f"--yes is required when stdin is not a terminal: {question}")
-    notice()
     if not yes:
         typer.confirm(single_line(question), abort=True, err=True)

@@ -1,13 +1,11 @@
 """Finds the error group that a text copied from the table of `--by-error` stands for."""
 
 import re
-import shlex
 
 import typer
 
 from ...client import Client
 from ...filters import JobFilter
-from .._output.messages import print_note
 from .._output.values import format_cell
 
 ALL = 2**31 - 1
@@ -47,15 +45,3 @@ def with_stored_pattern(client: Client, job_filter: JobFilter) -> JobFilter:
 def _is_shown_as(pattern: str, text: str) -> bool:
     shown = format_cell(pattern)
     return shown == text or (text.endswith(ELLIPSIS) and shown.startswith(text[:-1]))
-
-
-def note_pattern_option(job_filter: JobFilter, *, has_state_option: bool = True) -> None:
-    """Explain how to select an error group, after a filter has selected no job."""
-    if has_state_option and "error_pattern" in job_filter and "state" not in job_filter:
-        print_note("--error-pattern selects retrying jobs only together with --state retrying")
-    if "#" in (text := job_filter.get("error_has", "")):
-        listing = "jobs" if job_filter.get("state") == "retrying" else "dead"
-        print_note(
-            f"--error-has takes # literally. To select a group of pgq {listing} --by-error, use"
-            f" --error-pattern {shlex.quote(format_cell(text))}, if that is its whole error"
-        )

@@ -9,7 +9,6 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
-from ...client._new_queues import CREATE_HINT
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
 from .._host import current_host, with_host_name
@@ -41,17 +40,15 @@ def format_error(error: BaseException) -> str:
     detail = getattr(error, "detail", None) or getattr(diag, "message_detail", None)
     line = _install.with_hint(error)
     host = current_host.get()
-    if host and isinstance(error, VersionMismatch) and error._names_pgq_migrate:
+    if host and isinstance(error, VersionMismatch) and error._migration_helps:
         line = line.removesuffix(error.hint or "") + host.migrate_hint
     if not detail:
         return line
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
     rest = line.removeprefix(message).removeprefix(".").strip()
     if isinstance(error, QueueNotFound) and (name := error._queue) is not None:
-        option = " (or pass --create-queues)" if CREATE_HINT in (error.hint or "") else ""
-        rest = f"Create it with: pgq create {shlex.quote(name)}{option}"
-        rest = host.queue_hint if host else rest
-        rest = f"{error._suggestion} {rest}"
+        create = host.queue_hint if host else f"Create it with: pgq create {shlex.quote(name)}"
+        rest = f"{error._suggestion} {create}"
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 
