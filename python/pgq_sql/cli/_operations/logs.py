@@ -33,10 +33,7 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
 
 
 def _has_no_other_handler(record: logging.LogRecord) -> bool:
-    for handler in _handlers_below_root(record):
-        if not isinstance(handler, logging.NullHandler):
-            return False
-    return True
+    return all(isinstance(one, logging.NullHandler) for one in _handlers_below_root(record))
 
 
 def _is_not_on_stderr(record: logging.LogRecord) -> bool:
