@@ -80,7 +80,7 @@ def _run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     if not isinstance(outcome, NextRun):
         return encoded
     outcomes.pop(job.job_id, None)  # a hook may have called `retry` after the task's return
-    raise _retry(task, job, saved, outcome)
+    raise _retry(job, saved, outcome)
 
 
 def _runnable_request(
@@ -181,7 +181,7 @@ def _drop_result(job: RunningJob, error: Exception) -> dict[str, Any]:
     return _stored.dropped_result(error)
 
 
-def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> Snooze:
+def _retry(job: RunningJob, saved: Saved, next_run: NextRun) -> Snooze:
     """Save and log a retry. A snooze uses no attempt, so max_attempts limits only the crashes."""
     values = _for_next_run(job, next_run)
     if (cause := next_run.cause) is None:
@@ -189,7 +189,7 @@ def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> 
         log_job(logging.WARNING, job, "%s", next_run.retry)
         return Snooze(next_run.delay)
 
-    text, _, log_text = describe(cause, task.__module__.partition(".")[0])
+    text, _, log_text = describe(cause)
     is_recorded = saved.add_retry(values, text)
     log_job(
         logging.WARNING,

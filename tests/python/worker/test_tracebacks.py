@@ -63,22 +63,13 @@ def test_a_short_traceback_is_pythons_own():
     assert describe(error).log_text is None
 
 
-def test_library_frames_are_dropped_first():
+def test_the_middle_frames_are_dropped_first():
     text = error_text(caught(translate, 50))
     assert len(text) <= ERROR_LIMIT
     for part in ("in deep_in_library", "in __deepcopy__", "frames omitted]", "while copying"):
         assert part in text
     assert text.count("in translate") == 2
     assert text.endswith("KeyError: 'order'")
-
-
-def test_an_installed_application_is_not_a_library():
-    names = {"__name__": "shop.jobs", "deep_in_library": deep_in_library}
-    source = "def send(): deep_in_library(50)"
-    exec(compile(source, "/venv/site-packages/shop/jobs.py", "exec"), names)
-    error = caught(names["send"])
-    assert "in send" in describe(error, "shop").text
-    assert "in send" not in describe(error, "other").text
 
 
 def test_recursion_keeps_both_ends():
@@ -96,7 +87,7 @@ def test_recursion_keeps_both_ends():
     assert all(part in text for part in ("in handle", "in ping", "frames omitted]"))
 
 
-def test_messages_are_cut_before_the_applications_frames():
+def test_messages_are_cut_before_the_last_frames():
     def fail(n):
         raise ValueError(f"member {n} " + "x" * 900)
 

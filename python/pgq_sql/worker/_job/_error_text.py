@@ -27,17 +27,17 @@ class Description(NamedTuple):
     """The traceback to log in place of Python's, if that is unsafe to print."""
 
 
-def describe(error: BaseException, package: str | None = None) -> Description:
-    """Describe an exception. Never raises. See `format_traceback` for `package`."""
-    return _describe(with_causes(headline(error), error), error, error, package)
+def describe(error: BaseException) -> Description:
+    """Describe an exception. Never raises."""
+    return _describe(with_causes(headline(error), error), error, error)
 
 
-def describe_reason(error: BaseException, package: str | None = None) -> Description:
+def describe_reason(error: BaseException) -> Description:
     """Describe a `Retry` or `DeadLetter`: its reason, and the exception that it was raised from."""
     if (cause := error.__cause__) is not None:
         summary = with_causes(headline(cause), cause)
-        return _describe(f"{message(error)}\ncaused by {summary}", error, cause, package)
-    return _describe(message(error), error, None, package)
+        return _describe(f"{message(error)}\ncaused by {summary}", error, cause)
+    return _describe(message(error), error, None)
 
 
 def with_causes(text: str, error: BaseException) -> str:
@@ -63,12 +63,10 @@ def with_causes(text: str, error: BaseException) -> str:
     return text
 
 
-def _describe(
-    first: str, error: BaseException, cause: BaseException | None, package: str | None
-) -> Description:
+def _describe(first: str, error: BaseException, cause: BaseException | None) -> Description:
     first = storable(first)[: ERROR_LIMIT // 2]
     try:
-        rest, is_safe = format_traceback(error, package, ERROR_LIMIT - len(first) - 1)
+        rest, is_safe = format_traceback(error, ERROR_LIMIT - len(first) - 1)
         log_text = None if is_safe else rest or escaped(first)
     except BaseException:
         rest = log_text = "(traceback unavailable)"

@@ -21,12 +21,10 @@ from typing import Any, NamedTuple
 from ..._loggers import is_logging_frame
 from .._runtime._log import log_job
 from ._held_job import HeldJob, current_work
-from ._traceback import INSTALLED, MAX_FRAMES, STANDARD, is_library
+from ._traceback import INSTALLED, MAX_FRAMES, STANDARD
 
-SHOWN_AT_EACH_END = 3
-"""The number of innermost frames, and of outermost ones, that a location always shows."""
-SHOWN_BETWEEN = 8
-"""The number of further frames that it shows, all of which are the application's."""
+SHOWN_AT_EACH_END = 7
+"""The number of innermost frames, and of outermost ones, that a location shows."""
 
 _PACKAGE_FOLDER = f"{Path(__file__).parents[2]}{os.sep}"
 
@@ -106,15 +104,11 @@ def log_location(job: HeldJob, location: str) -> None:
 
 def describe_stack(stack: Sequence[Frame]) -> str:
     """Return the handler's part of a stack in one line, which is empty if there is no such part."""
-    frames = [frame for frame, _ in groupby(_handler_frames(stack))]  # shortens a recursion
-    between = range(SHOWN_AT_EACH_END, len(frames) - SHOWN_AT_EACH_END)
-    of_application = [n for n in between if not is_library(frames[n].file)]
-    omitted = set(between) - set(of_application[:SHOWN_BETWEEN])
-    texts = (
-        "..." if n in omitted else f"{one.function} ({one.file}:{one.line})"
-        for n, one in enumerate(frames)
-    )
-    return ", from ".join(text for text, _ in groupby(texts))
+    frames = (frame for frame, _ in groupby(_handler_frames(stack)))  # shortens a recursion
+    texts = [f"{one.function} ({one.file}:{one.line})" for one in frames]
+    if len(texts) > 2 * SHOWN_AT_EACH_END:
+        texts[SHOWN_AT_EACH_END:-SHOWN_AT_EACH_END] = ["..."]
+    return ", from ".join(texts)
 
 
 def is_ours(frame: Frame) -> bool:

@@ -7,7 +7,6 @@ import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from functools import partial
 from typing import Literal, TypeAlias
 
 from ..._db._json import NULL, dumps
@@ -239,11 +238,10 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
     options = consumer._for_job(job)
-    package = _package_of(getattr(options, "handler", None))
     if is_suspended(job):
         if consists_of(error, JobWaiting):
             return Settlement(job, "release", delay=job._state.step_delay)
-        return _failed(job, "release", error, describe(error, package), job._state.step_delay)
+        return _failed(job, "release", error, describe(error), job._state.step_delay)
 
     def dead_letters(one: BaseException) -> bool:
         listed = options.dead_letter_on
@@ -253,24 +251,22 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
     if isinstance(chosen, PauseGroup):
         return _paused(job, checked_pause(chosen.duration, chosen.until))
     if job._claim.is_acked:
-        return _failed(job, "ack", error, describe(error, package))
-    if (requested := _requested(job, error, chosen, package)) is not None:
+        return _failed(job, "ack", error, describe(error))
+    if (requested := _requested(job, error, chosen)) is not None:
         return requested
     if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:
-        return _failed(job, "dead_letter", chosen, describe(chosen, package))
+        return _failed(job, "dead_letter", chosen, describe(chosen))
     verb: Verb = "dead_letter" if dead_letters(chosen) else "retry"
-    return _failed(job, verb, error, describe(error, package))
+    return _failed(job, verb, error, describe(error))
 
 
-def _requested(
-    job: HeldJob, error: BaseException, chosen: BaseException, package: str
-) -> Settlement | None:
+def _requested(job: HeldJob, error: BaseException, chosen: BaseException) -> Settlement | None:
     """Return the settlement that `chosen` asks for, or None if it is an ordinary exception."""
 
     def failed_with_reason(verb: Verb, delay: timedelta | None = None) -> Settlement:
         if len(members(error)) > 1:
-            return _failed(job, verb, error, describe(error, package), delay)
-        return _failed(job, verb, chosen, describe_reason(chosen, package), delay)
+            return _failed(job, verb, error, describe(error), delay)
+        return _failed(job, verb, chosen, describe_reason(chosen), delay)
 
     match chosen:
         case Retry():
@@ -279,7 +275,7 @@ def _requested(
         case DeadLetter():
             return failed_with_reason("dead_letter")
         case Postponed():
-            error_text, _, _ = describe_reason(chosen, package)
+            error_text, _, _ = describe_reason(chosen)
             is_retry = not isinstance(chosen, UnknownTask)
             return Settlement(job, "release", error_text, is_retry=is_retry, is_postponed=True)
         case RecordedRetry():
@@ -312,8 +308,3 @@ def _failed(
         advice = NOT_CALLED_AGAIN.format(", ".join(map(repr, replayed[:5])))
         text = f"{first}\n{advice}{newline}{rest}"
     return Settlement(job, verb, text, delay, exception_class=path, failure=(error, description))
-
-
-def _package_of(handler: object) -> str:
-    function = handler.func if isinstance(handler, partial) else handler
-    return str(getattr(function, "__module__", None)).partition(".")[0]

@@ -7,7 +7,7 @@ import sys
 import sysconfig
 from collections.abc import Iterator
 from functools import cache, lru_cache
-from itertools import groupby, islice
+from itertools import islice
 from traceback import StackSummary, TracebackException, extract_tb, format_exception
 from types import TracebackType
 from typing import Any
@@ -20,8 +20,10 @@ FRAME_LIMIT = 600
 """The maximum length of one frame's text, in characters."""
 MAX_FRAMES = 10_000
 """The number of frames that are read from one exception."""
-MAX_SHOWN = 64
-"""The number of library frames, and of the application's, that are shown of one exception."""
+MAX_SHOWN = 128
+"""The number of frames that are shown of one exception."""
+FEW_SHOWN = 8
+"""The number of frames below which long messages are cut first."""
 MAX_EXCEPTIONS = 32
 """The number of exceptions that are read from a chain and its groups."""
 MAX_NOTES = 10
@@ -34,46 +36,45 @@ STANDARD = (sysconfig.get_path("stdlib"), "<frozen ")
 OMITTED = TracebackException(Exception, Exception("(omitted)"), None)
 
 
-def format_traceback(error: BaseException, package: str | None, limit: int) -> tuple[str, bool]:
+def format_traceback(error: BaseException, limit: int) -> tuple[str, bool]:
     """Return the traceback without this package's frames, and whether Python's own is safe to log.
 
-    The text is empty if it would only repeat the headline. `package` is the application's
-    top-level package, which may be installed like a library.
+    The text is empty if it would only repeat the headline.
     """
     nodes: list[_Node] = []
-    root = _read(error, package, nodes)
+    root = _read(error, nodes)
     is_small = len(nodes) < MAX_EXCEPTIONS and all(node.is_plain() for node in nodes)
     is_safe = is_small and _is_printable(error)
     if len(nodes) == 1 and len(root.texts) == 1 and not root.stack:
         return "", is_safe
-    library, application, characters = MAX_SHOWN, MAX_SHOWN, MESSAGE_LIMIT
+    frames, characters = MAX_SHOWN, MESSAGE_LIMIT
     while len(text := "".join(root.format()).rstrip()) > limit:
-        if library:
-            library //= 2
+        if frames > FEW_SHOWN:
+            frames -= frames // 4
         elif characters > 300:
             characters = 300
-        elif application > 1:
-            application //= 2
+        elif frames > 1:
+            frames -= 1
         elif characters > 80:
             characters = 80
         else:
             # The exception that the handler raised comes last.
             return "...\n" + text[4 - limit :].partition("\n")[2], is_safe
         for node in nodes:
-            node.stack.trim(library, application)
+            node.stack.shown = frames
             node.cut_texts(characters)
     return text, is_safe
 
 
-def _read(error: BaseException, package: str | None, nodes: list[_Node]) -> Any:
+def _read(error: BaseException, nodes: list[_Node]) -> Any:
     """Add an exception, its group members and its cause to `nodes`, and return its own node."""
     if len(nodes) == MAX_EXCEPTIONS:
         return OMITTED
-    node = _Node(error, package)
+    node = _Node(error)
     nodes.append(node)
     if issubclass(type(error), BaseExceptionGroup):
         members = vars(BaseExceptionGroup)["exceptions"].__get__(error)
-        node.exceptions = [_read(one, package, nodes) for one in members[:GROUP_WIDTH]]
+        node.exceptions = [_read(one, nodes) for one in members[:GROUP_WIDTH]]
         # The base class only counts the other members.
         node.exceptions += [OMITTED] * (len(members) - GROUP_WIDTH)
     link = "__cause__"
@@ -81,7 +82,7 @@ def _read(error: BaseException, package: str | None, nodes: list[_Node]) -> Any:
         link = "__context__"
     earlier = _builtin(error, link)
     if earlier is not None and all(earlier is not one.error for one in nodes):
-        setattr(node, link, _read(earlier, package, nodes))
+        setattr(node, link, _read(earlier, nodes))
     return node
 
 
@@ -91,11 +92,11 @@ class _Node(TracebackException):
     exceptions: Any
     stack: _Stack
 
-    def __init__(self, error: BaseException, package: str | None) -> None:
+    def __init__(self, error: BaseException) -> None:
         super().__init__(Exception, Exception(), None)
         self.error = error
         self.texts = [headline(error), *_notes(error)]
-        self.stack = _Stack(error, package)
+        self.stack = _Stack(error)
         self.cut_texts(MESSAGE_LIMIT)
 
     def is_plain(self) -> bool:
@@ -115,40 +116,20 @@ class _Node(TracebackException):
 
 
 class _Stack(StackSummary):
-    """The frames of one exception. Each element lists the consecutive entries for one line."""
+    """The frames of one exception, of which the outermost and the innermost ones are shown."""
 
-    def __init__(self, error: BaseException, package: str | None) -> None:
-        entries = (one for one in _entries(from_handler(error)) if not _is_internal(one))
-        # The positions of the frames that are shown.
-        self._application: list[int] = []
-        self._library: list[int] = []
-        for _, group in groupby(entries, lambda one: (one.tb_frame.f_code, one.tb_lineno)):
-            run: Any = list(group)
-            if _package_of(run[0]) == package or not is_library(_file_of(run[0])):
-                self._application.append(len(self))
-            else:
-                self._library.append(len(self))
-            self.append(run)
-        self._frame_text = cache(_frame_text)
-        self.trim(MAX_SHOWN, MAX_SHOWN)
-
-    def trim(self, library: int, application: int) -> None:
-        """Keep the innermost library frames, and both ends of the application's frames."""
-        self._shows_markers = library == MAX_SHOWN
-        if len(self._application) > application:
-            del self._application[application // 2 : -((application + 1) // 2)]
-        kept = library if self._application else max(library, 1)
-        self._library = self._library[-kept:] if kept else []
+    def __init__(self, error: BaseException) -> None:
+        entries: Any = (one for one in _entries(from_handler(error)) if not _is_internal(one))
+        super().__init__(entries)
+        self._frame_text: Any = cache(_frame_text)
+        self.shown = MAX_SHOWN
 
     def format(self, **_: object) -> list[str]:
-        shown, lines = {*self._application, *self._library}, []
-        for is_shown, positions in groupby(range(len(self)), shown.__contains__):
-            runs: list[Any] = [self[position] for position in positions]
-            if is_shown:
-                lines += [self._frame_text(run[0], len(run) - 1) for run in runs]
-            else:
-                lines.append(f"  [{_count(sum(map(len, runs)), 'frame')} omitted]\n")
-        return lines if self._shows_markers else [MARKERS.sub("", one) for one in lines]
+        outer, omitted = (self.shown + 1) // 2, max(len(self) - self.shown, 0)
+        lines = [self._frame_text(one) for one in self[:outer] + self[outer + omitted :]]
+        if omitted:
+            lines.insert(outer, f"  [{omitted} of {len(self)} frames omitted]\n")
+        return lines if self.shown == MAX_SHOWN else [MARKERS.sub("", one) for one in lines]
 
 
 def class_path(error: BaseException) -> str:
@@ -178,9 +159,10 @@ def from_handler(error: BaseException) -> TracebackType | None:
     """Return the exception's traceback without the frames through which the worker called."""
     start: TracebackType | None = _builtin(error, "__traceback__")
     for entry in _entries(start):
+        file = entry.tb_frame.f_code.co_filename
         if _is_internal(entry):
             start = entry.tb_next
-        elif _package_of(entry) not in sys.stdlib_module_names or not is_library(_file_of(entry)):
+        elif _package_of(entry) not in sys.stdlib_module_names or not is_library(file):
             break
     return start
 
@@ -191,17 +173,14 @@ def is_library(file: str) -> bool:
     return file.startswith(STANDARD) or INSTALLED.search(file) is not None
 
 
-def _frame_text(entry: TracebackType, repeats: int) -> str:
+def _frame_text(entry: TracebackType) -> str:
     try:
         alone = TracebackType(None, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
         text = extract_tb(alone, limit=1).format()[0]
     except BaseException:  # a module's loader supplies the source
         code = entry.tb_frame.f_code
         text = f'  File "{code.co_filename}", in {code.co_name} (source unavailable)'
-    text = "".join(f"{escaped(line)}\n" for line in text[:FRAME_LIMIT].rstrip().split("\n"))
-    if repeats:
-        text += f"  [Previous line repeated {_count(repeats, 'more time')}]\n"
-    return text
+    return "".join(f"{escaped(line)}\n" for line in text[:FRAME_LIMIT].rstrip().split("\n"))
 
 
 def _entries(entry: TracebackType | None) -> Iterator[TracebackType]:
@@ -238,11 +217,3 @@ def _is_internal(entry: TracebackType) -> bool:
 
 def _package_of(entry: TracebackType) -> str:
     return str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
-
-
-def _file_of(entry: TracebackType) -> str:
-    return entry.tb_frame.f_code.co_filename
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"
