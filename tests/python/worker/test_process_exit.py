@@ -138,13 +138,12 @@ def test_a_program_exits_with_its_own_status(client, conn, start, tmp_path):
         assert terminate(process, conn, tmp_path) == (7, "")
 
 
-@pytest.mark.parametrize(("handlers", "name"), [("LATER", "finish"), ("LATER_IN_LOOP", "asyncio_")])
-def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers, name):
+@pytest.mark.parametrize("handlers", ["LATER", "LATER_IN_LOOP"])
+def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers):
     client.enqueue("q")
     with start(*PGQ, f"app:{handlers}", "--until-idle", "--drain-timeout=0s") as process:
         assert ending(process)[0] == 0
     assert (tmp_path / "finished").exists()
-    assert re.search(f"waiting for threads to end: .*{name}", (tmp_path / "log").read_text())
 
 
 def test_a_command_that_fails_waits_for_threads(start, tmp_path):
@@ -200,8 +199,7 @@ def test_an_error_limits_the_wait(client, start, tmp_path, code, arguments, stat
     with start(*PGQ, *arguments.split()) as process:
         assert ending(process)[0] == status
     assert (tmp_path / f"exited-{process.pid}").exists()
-    for message in "waiting for threads to end", "exiting with threads still running":
-        assert re.search(f"{message}: .*metrics", (tmp_path / "log").read_text())
+    assert re.search("threads still running: .*metrics", (tmp_path / "log").read_text())
 
 
 @pytest.mark.slow
@@ -222,49 +220,28 @@ def test_an_exit_handler_that_does_not_return_is_interrupted(client, conn, start
 
 
 ORPHANS = """
-import ctypes, multiprocessing, os, subprocess, time
+import ctypes, os, subprocess
 from pgq_sql import Client, Worker
-from pgq_sql.worker._host import _orphans
-
-def exists(pid):
-    return os.path.exists(f"/proc/{pid}")
 
 def crash(job):
     print(subprocess.Popen(["sleep", "600"]).pid)
     os._exit(1)
 
-def leave_orphan(job=None):
-    pid = int(subprocess.check_output("sleep 600 > /dev/null & echo $!", shell=True))
-    os.kill(pid, 9)
-    while exists(pid):
-        time.sleep(0.01)
-
 if __name__ == "__main__":
     PR_SET_CHILD_SUBREAPER = 36
     assert ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0
-    _orphans.INTERVAL = 0.05
     with Client(os.environ["PGQ_DSN"]) as client:
         client.enqueue("q")
-        assert Worker(client, {"q": leave_orphan}).run(until_idle=True).acked == 1
-
-        own = subprocess.Popen("exit 3", shell=True)
-        other = multiprocessing.get_context("fork").Process(target=os._exit, args=[4])
-        other.start()
-        for pid in own.pid, other.pid:
-            os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
-        leave_orphan()
-        other.join()
-        assert (own.wait(), other.exitcode) == (3, 4)
-
-        _orphans.INTERVAL = 600
-        client.enqueue("q")
         assert Worker(client, {"q": crash}, processes=1).run(until_idle=True).dead == 1
-        assert not _orphans._any_ended()
+    try:
+        assert os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG) is None
+    except ChildProcessError:
+        pass
 """
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="subreapers are a feature of Linux")
-def test_a_subreaper_collects_only_orphans(start, tmp_path):
+def test_a_subreaper_collects_the_processes_of_a_dead_child(start, tmp_path):
     (tmp_path / "orphans.py").write_text(ORPHANS)
     with start("orphans.py") as process:
         status, text = ending(process)

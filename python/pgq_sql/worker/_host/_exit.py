@@ -1,4 +1,4 @@
-"""Logs and limits the wait for the application's threads and tasks at the exit of the process."""
+"""Limits the wait for the application's threads and tasks at the exit of the process."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
@@ -19,8 +19,6 @@ from .._runtime._log import log
 
 MIN_WAIT = 1.0
 """Seconds that threads and cancelled tasks get even after the deadline. Idle ones need this."""
-LOG_INTERVAL = 0.25
-"""Seconds between looks for threads that delay the exit. Idle ones end before the first."""
 EXIT_HANDLER_TIMEOUT = 10.0
 """Seconds after the deadline between interruptions of `atexit` handlers."""
 
@@ -29,9 +27,9 @@ after_child_exit: list[Callable[[int], None]] = []
 
 
 def limit_exit(deadline: float) -> None:
-    """When the interpreter exits, log the threads that it waits for, until this monotonic time.
+    """When the interpreter exits, let it wait for threads only until this monotonic time.
 
-    It then stops waiting, except on Windows. The last call before the program ends counts.
+    Windows has no such limit. The last call before the program ends counts.
     """
     # `atexit` handlers run only after the wait. These callbacks run before it, the newest first.
     register = getattr(threading, "_register_atexit", None)
@@ -39,31 +37,6 @@ def limit_exit(deadline: float) -> None:
         with suppress(RuntimeError):  # the interpreter is already exiting
             register(_exit_limit.start)
             _exit_limit.deadline = deadline
-
-
-def _pooled_threads() -> set[threading.Thread]:
-    pooled = getattr(sys.modules[ThreadPoolExecutor.__module__], "_threads_queues", ())
-    return {one for one in threading.enumerate() if one in pooled}
-
-
-def _awaited_threads() -> set[threading.Thread]:
-    # Python also waits for the daemon threads of executors.
-    threads = {one for one in threading.enumerate() if not one.daemon} | _pooled_threads()
-    return threads - {threading.main_thread()}
-
-
-def _names(threads: Iterable[threading.Thread]) -> str:
-    return ", ".join(sorted(one.name for one in threads))
-
-
-def _log_wait(threads: set[threading.Thread]) -> None:
-    if threads:
-        log.warning("waiting for threads to end: %s", _names(threads))
-
-
-def _start_thread(target: Callable[..., None], *arguments: object) -> None:
-    with suppress(RuntimeError):  # Python before 3.12.3 may refuse to start a thread at exit
-        threading.Thread(target=target, args=arguments, name="pgq-exit", daemon=True).start()
 
 
 class _Interrupted(BaseException):
@@ -83,27 +56,16 @@ class _ExitLimit:
 
     def start(self) -> None:
         deadline, self.deadline = self.deadline, None
-        if deadline is None:
+        if deadline is None or deadline == math.inf or not hasattr(signal, "pthread_kill"):
             return
         atexit.register(setattr, self, "_threads_done", True)  # the newest handler runs first
-        # This needs its own thread, because a log handler may block.
-        _start_thread(self._log_waits)
-        if deadline == math.inf or not hasattr(signal, "pthread_kill"):
-            return
         signal.signal(signal.SIGALRM, self._interrupt)
         # Python would print the exception that ends its wait for threads.
         report = sys.unraisablehook
         sys.unraisablehook = lambda one: None if one.exc_type is _Interrupted else report(one)
-        _start_thread(self._watch, max(deadline - time.monotonic(), MIN_WAIT))
-
-    def _log_waits(self) -> None:
-        logged: set[threading.Thread] = set()
-        time.sleep(LOG_INTERVAL)
-        while not self._threads_done:
-            threads = _awaited_threads()
-            _log_wait(threads - logged)
-            logged = threads
-            time.sleep(LOG_INTERVAL)
+        wait = max(deadline - time.monotonic(), MIN_WAIT)
+        with suppress(RuntimeError):  # Python before 3.12.3 may refuse to start a thread at exit
+            threading.Thread(target=self._watch, args=[wait], name="pgq-exit", daemon=True).start()
 
     def _watch(self, wait: float) -> None:
         main = threading.main_thread().ident or 0
@@ -120,7 +82,9 @@ class _ExitLimit:
 
     def _interrupt(self, *_: object) -> None:
         if not self._threads_done:
-            log.warning("exiting with threads still running: %s", _names(_awaited_threads()))
+            others = set(threading.enumerate()) - {threading.main_thread()}
+            names = sorted(one.name for one in others if not one.name.startswith("pgq-"))
+            log.warning("exiting with threads still running: %s", ", ".join(names))
             raise _Interrupted
         if self._overdue:
             log.warning("interrupting an exit handler that has not returned")
@@ -150,9 +114,6 @@ def event_loop(
         if deadline() != math.inf:
             detach_executor(loop)
             loop.call_later(max(deadline() - time.monotonic(), MIN_WAIT), loop.stop)
-        else:
-            # Closing the loop waits for the calls of its default executor.
-            loop.call_later(LOG_INTERVAL, lambda: _log_wait(_pooled_threads()))
         try:
             runner.close()
         except RuntimeError:  # the loop has stopped before the tasks
