@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, TypeAlias, TypeVar, cast
 
 from ..models import Job
@@ -24,24 +24,23 @@ def wrap_handler(
         raise TypeError(
             f"handler must be a function or coroutine function, not {type(handler).__name__}"
         )
-    call = cast("Callable[[Work], Any]", handler)
-    if is_coroutine_function(handler):
+    run = _run_coroutine if is_coroutine_function(handler) else _run
+    # Unlike a closure, a partial can be pickled for a child process.
+    return cast("HandlerT", wraps(handler)(partial(run, handler, action, recorder_for)))
 
-        @wraps(call)
-        async def run_coroutine(work: Work) -> object:
-            with Recording(action, recorder_for(work)) as recording:
-                recording.result = await call(work)
-                return recording.result
 
-        return cast("HandlerT", run_coroutine)
+def _run(handler: Any, action: str, recorder_for: Callable[[Work], Recorder], work: Work) -> object:
+    with Recording(action, recorder_for(work)) as recording:
+        recording.result = handler(work)
+        return recording.result
 
-    @wraps(call)
-    def run(work: Work) -> object:
-        with Recording(action, recorder_for(work)) as recording:
-            recording.result = call(work)
-            return recording.result
 
-    return cast("HandlerT", run)
+async def _run_coroutine(
+    handler: Any, action: str, recorder_for: Callable[[Work], Recorder], work: Work
+) -> object:
+    with Recording(action, recorder_for(work)) as recording:
+        recording.result = await handler(work)
+        return recording.result
 
 
 def jobs_of(work: Work) -> Sequence[Job]:

@@ -47,10 +47,10 @@ def bound_keywords(function: Callable[..., object]) -> set[str]:
     return {*inner.keywords, *bound_keywords(inner.func)} if isinstance(inner, partial) else set()
 
 
-def qualified_name(function: Callable[..., object]) -> tuple[object, object]:
+def qualified_name(function: Callable[..., object]) -> tuple[str, str]:
     """Return the module and the name of the code that a task runs."""
     code = _underlying(function)
-    return getattr(code, "__module__", None), getattr(code, "__qualname__", None)
+    return getattr(code, "__module__", ""), getattr(code, "__qualname__", "")
 
 
 def check_lifespan(lifespan: object) -> None:

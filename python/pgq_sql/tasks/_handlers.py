@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
+from importlib import import_module
 from typing import Any
 
 from .._db._json import NULL, Unstorable
@@ -24,7 +25,6 @@ from ._codec import ARGS, RESULT_ERROR, Codec
 from ._current import running_job
 from ._failure import with_defaults
 from ._options import HEADER
-from ._rebuild import recipe
 from ._task import AnyTask, TransactionalTask
 
 
@@ -33,18 +33,24 @@ class TaskConsumer(Consumer[Any], Rebuildable):
     """A consumer whose `timeout` and `dead_letter_on` are those of each job's task."""
 
     tasks: Mapping[str, AnyTask]
+    registry: Any
+    is_async: bool
 
     def _for_job(self, job: Job) -> ConsumerOptions:
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
 
-    def _recipe(self, is_async: bool) -> Callable[[], object]:
-        return recipe(self.tasks, is_async)
+    def _recipe(self) -> Callable[[], object]:
+        modules = {name: task._consumer.handler.__module__ for name, task in self.tasks.items()}
+        return partial(_rebuild, self.registry, modules, self.is_async)
+
+    def _modules(self) -> list[str]:
+        handlers = (task._consumer.handler for task in self.tasks.values())
+        return [self.registry._module, *(handler.__module__ for handler in handlers)]
 
     def _lifespan(self, fail: Callable[[Exception], None] | None) -> Any:
-        registry = next(iter(self.tasks.values()))._registry
-        lifespan = registry._get_lifespan()
-        return nullcontext() if lifespan is None else _lifespan.Use(registry, lifespan, fail)
+        lifespan = self.registry._get_lifespan()
+        return nullcontext() if lifespan is None else _lifespan.Use(self.registry, lifespan, fail)
 
     def _result_for_none(self, job: Job) -> object:
         # JSON null distinguishes None from a result that was not stored.
@@ -68,7 +74,18 @@ def task_consumer(
                 " task starts",
                 hint="For an AsyncWorker, return an `async def` wrapper that awaits the handler.",
             )
-    return TaskConsumer(_commit_check.around_middleware(registry, handler, is_async), tasks)
+    handler = _commit_check.around_middleware(registry, handler, is_async)
+    return TaskConsumer(handler, tasks, registry, is_async)
+
+
+def _rebuild(registry: Any, modules: Mapping[str, str], is_async: bool) -> object:
+    """Create the consumer in a child process, from its own `Tasks` object and middleware."""
+    for module in modules.values():
+        import_module(module)
+    (consumer,) = registry._handlers(is_async, ["*"]).values()
+    if missing := modules.keys() - consumer.tasks.keys():
+        raise LookupError(f"task {min(missing)} is not registered when its module is imported")
+    return consumer
 
 
 def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:

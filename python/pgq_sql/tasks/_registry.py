@@ -40,11 +40,12 @@ from ..errors import InvalidArgument, InvalidState, NotAllowed
 from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
 from ..worker import Consumer, Schedule
+from ..worker._application import HasClients
 from ._clients import Clients
 from ._context_headers import Headers, HeadersFunction, check_headers_function
 from ._definition import check_lifespan, qualified_name
 from ._options import JobOptions, WorkerOptions
-from ._origins import Origin
+from ._origins import Origin, origin_in
 from ._task import AnyTask, Call, P, T, Task, TransactionalTask
 
 if TYPE_CHECKING:
@@ -88,11 +89,11 @@ class TransactionalDecorator(Protocol):
 
 if TYPE_CHECKING:
 
-    class _Registry(TaskRegistry, Generic[S]): ...
+    class _Registry(TaskRegistry, HasClients, Generic[S]): ...
 
 else:
     # With the base Generic, a subclass could not have the bases `Generic[T], Tasks`.
-    class _Registry(TaskRegistry):
+    class _Registry(TaskRegistry, HasClients):
         def __class_getitem__(cls, item):
             return cls if cls is _Registry else GenericAlias(cls, item)
 
@@ -162,6 +163,7 @@ class Tasks(_Registry[S]):
         self._module: str = caller.get("__name__", "__main__")
         self._queue_settings: dict[str, dict[str, Any]] = {}
         self._clients: Clients = Clients(client, async_client, conn)
+        self._own_clients = self._clients._given
         self._middleware = tuple(middleware)
         self._tasks: dict[str, AnyTask] = {}
         self._schedules: dict[str, Schedule] = {}
@@ -200,9 +202,10 @@ class Tasks(_Registry[S]):
         """
         if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")
-        origin = Origin.of_caller()
-        if name in self._queue_settings and not origin.repeats(self._origins.get(("queue", name))):
-            raise InvalidArgument(f"queue {name} is already declared")
+        origin = origin_in(self._module)
+        is_changed = self._queue_settings.get(name, settings) != settings
+        if is_changed and not origin.repeats(self._origins.get(("queue", name))):
+            raise InvalidArgument(f"queue {name} is already declared with other settings")
         self._queue_settings[name], self._origins["queue", name] = settings, origin
 
     def create_queues(self, *, conn: Joinable | None = None) -> list[str]:
@@ -283,7 +286,7 @@ class Tasks(_Registry[S]):
         waits. A direct call passes its own connection. Django has `atomic_ack` instead.
 
         A name must be unique. Reloading a module or running a notebook's cell again replaces the
-        task of the same function, and the schedules that the module or cell declared for it.
+        task of the same function, and lets its schedules be declared again.
 
         Annotations are evaluated at the first enqueue and when a worker is created. A call may
         override a keyword that a partial binds, if its type converts to JSON. A parameter with a
@@ -305,12 +308,10 @@ class Tasks(_Registry[S]):
         def register(function: Callable[..., Any]) -> Any:
             if not (key := chosen or getattr(function, "__name__", "")):
                 raise TypeError(f"a {type(function).__name__} has no name; pass name=")
-            origin, earlier = (
-                Origin.of_caller(qualified_name(function)),
-                self._origins.get(("task", key)),
-            )
-            if (known := self._tasks.get(key)) and not origin.repeats(earlier):
-                first, second = (qualified_name(f)[0] for f in (known._consumer.handler, function))
+            origin = origin_in(*qualified_name(function))
+            known = self._tasks.get(key)
+            if known and not origin.repeats(self._origins.get(("task", key))):
+                first, second = qualified_name(known._consumer.handler)[0], origin.module
                 raise InvalidArgument(
                     f"task {key} is already registered: the first is in module {first}, and the"
                     f" second in module {second}",
@@ -319,8 +320,6 @@ class Tasks(_Registry[S]):
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
             self._tasks[key] = task_class(self, key, consumer, defaults, on_failure)
             self._origins["task", key] = origin
-            if known and earlier:
-                self._forget_schedules(key, earlier)
             return self._tasks[key]
 
         return register if bare is None else register(bare)
@@ -346,7 +345,8 @@ class Tasks(_Registry[S]):
             raise TypeError(f"call must come from prepare() of one of these tasks; {self._prepare}")
         if (cron is None) == (every is None):
             raise InvalidArgument("a schedule requires exactly one of cron and every")
-        name, origin = name or call.task.name, Origin.of_caller(call.task.name)
+        name = name or call.task.name
+        origin = origin_in(qualified_name(call.task._consumer.handler)[0], call.task.name)
         if name in self._schedules and not origin.repeats(self._origins.get(("schedule", name))):
             raise InvalidArgument(f"schedule {name} is already registered", hint="Pass name=.")
         self._schedules[name] = Schedule(
@@ -454,13 +454,6 @@ class Tasks(_Registry[S]):
             yield
         finally:
             self._clients = previous
-
-    def _forget_schedules(self, task: str, defined: Origin) -> None:
-        """Remove the schedules that were declared together with a replaced task."""
-        for name in list(self._schedules):
-            origin = self._origins["schedule", name]
-            if origin.subject == task and origin.ran_with(defined):
-                del self._schedules[name]
 
     def _transactional_class(self) -> type[AnyTask]:
         return TransactionalTask

@@ -15,6 +15,7 @@ atexit.register(lambda: print(*sys.modules))
 dsn = sys.argv[1]
 """
 DEFINITIONS = {
+    "_application",
     "_job",
     "_job._consumers",
     "_job._outcomes",

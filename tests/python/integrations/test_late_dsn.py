@@ -68,13 +68,17 @@ def test_all_connections_use_the_first_database(source, database, nowhere, monke
         assert tasks.worker().run(until_idle=True).acked == 1
 
 
+def save_a_step(job):
+    job.step("one", int)
+
+
 def test_a_child_process_uses_the_workers_database(database, nowhere, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     with Client() as late:
         monkeypatch.setenv("PGQ_DSN", database)
         late.enqueue("q")
         monkeypatch.setenv("PGQ_DSN", nowhere)
-        worker = Worker(late, {"q": lambda job: job.step("one", int)}, processes=1)
+        worker = Worker(late, {"q": save_a_step}, processes=1)
         assert worker.run(until_idle=True).acked == 1
 
 

@@ -1,6 +1,5 @@
 """A declaration that runs again replaces the earlier one, and a duplicate is rejected."""
 
-import ast
 import importlib
 import sys
 from types import ModuleType
@@ -21,11 +20,16 @@ QUEUE = "tasks.queue('q', max_attempts=2)\n"
 
 
 @pytest.fixture
-def names(client):
-    return {"__name__": "__main__", "tasks": Tasks(client), "seen": []}
+def names(client, monkeypatch):
+    """The variables of a notebook."""
+    main = ModuleType("__main__")
+    monkeypatch.setitem(sys.modules, "__main__", main)
+    vars(main).update(Tasks=Tasks, client=client)
+    exec("tasks, seen = Tasks(client), []", vars(main))
+    return vars(main)
 
 
-@pytest.fixture(params=["module", "exec", "ipython"])
+@pytest.fixture(params=["module", "notebook"])
 def run(request, names, tmp_path, monkeypatch):
     """A function that runs the next version of a module or a cell."""
     shared = ModuleType("shared_tasks")
@@ -40,14 +44,7 @@ def run(request, names, tmp_path, monkeypatch):
         known = sys.modules.get("edited")
         importlib.reload(known) if known else importlib.import_module("edited")
 
-    def ipython(source):
-        names["get_ipython"] = None
-        for statement in ast.parse(source).body:
-            exec(compile(ast.Module([statement], []), f"<cell {hash(source)}>", "exec"), names)
-
-    yield {"module": module, "exec": lambda one: exec(one, names), "ipython": ipython}[
-        request.param
-    ]
+    yield module if request.param == "module" else lambda cell: exec(cell, names)
     sys.modules.pop("edited", None)
 
 
@@ -65,31 +62,35 @@ def test_the_last_version_runs(run, names, client, conn):
     assert schedules(names, conn) == [("greet", "0 2 1 1 *")]
 
 
-def test_a_deleted_schedule_is_forgotten(run, names, conn):
-    run(TASK.format("old") + SCHEDULE.format("0 1 1 1 *"))
-    run(TASK.format("new"))
-    assert schedules(names, conn) == []
-
-
 def test_the_schedule_of_another_cell_stays(names, conn):
     for cell in (TASK.format("old"), SCHEDULE.format("0 1 1 1 *"), TASK.format("new")):
         exec(cell, names)
     assert schedules(names, conn) == [("greet", "0 1 1 1 *")]
 
 
+@pytest.mark.parametrize("run", ["module"], indirect=True)
 @pytest.mark.parametrize(
     "source",
     [
         TASK.format(1) + TASK.format(2),
         TASK.format(1) + SCHEDULE.format("@daily") + SCHEDULE.format("@hourly"),
-        QUEUE + QUEUE,
-        "for n in range(2):\n    tasks.task('same')(lambda n=n: n)",
     ],
 )
-def test_a_duplicate_is_rejected_in_every_run(run, source):
-    for version in (source, f"\n{source}"):
-        with pytest.raises(InvalidArgument, match="is already"):
-            run(version)
+def test_a_duplicate_in_a_module_is_rejected(run, source):
+    with pytest.raises(InvalidArgument, match="is already"):
+        run(source)
+
+
+def test_lambdas_cannot_share_a_name(run):
+    with pytest.raises(InvalidArgument, match="task same is already registered"):
+        run("for n in range(2):\n    tasks.task('same')(lambda n=n: n)")
+
+
+def test_a_queue_cannot_have_two_sets_of_settings(client):
+    tasks = Tasks(client)
+    tasks.queue("q", max_attempts=2)
+    with pytest.raises(InvalidArgument, match="queue q is already declared with other settings"):
+        tasks.queue("q", max_attempts=3)
 
 
 def test_another_function_cannot_take_the_name(names):

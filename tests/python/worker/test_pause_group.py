@@ -179,14 +179,14 @@ def test_waiting_batch_starts_without_the_jobs_of_the_group(client, monkeypatch)
     assert (batches, report) == ([["a1", "b1"], ["b2"]], Report(claimed=4, acked=2, released=2))
 
 
+def pause_for_an_hour(_):
+    raise PauseGroup(HOUR)
+
+
 def test_child_process(client, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     enqueue(client, "a1 a2")
-
-    def handle(_):
-        raise PauseGroup(timedelta(hours=1))
-
-    assert run(client, handle, processes=1) == Report(claimed=1, released=1)
+    assert run(client, pause_for_an_hour, processes=1) == Report(claimed=1, released=1)
     assert paused(client) == ["a"]
 
 

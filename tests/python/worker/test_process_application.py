@@ -6,7 +6,9 @@ import sys
 
 import pytest
 
-from pgq_sql import Consumer, Report, Worker
+from pgq_sql import Consumer, InvalidArgument, Report, Worker
+from pgq_sql.metrics import timed
+from pgq_sql.tracing import traced
 from pgq_sql.worker._process._loading import loader_for
 from support.apps import middleware_app as app
 from support.apps import process_app
@@ -20,11 +22,26 @@ def results(conn):
     return [one for (one,) in conn.execute("select result from pgq_sql.done_jobs order by job_id")]
 
 
-def test_closures_share_the_childs_module(client, conn):
-    handler = app.tagged("outer", app.LOCK)(app.Forward(app.tagged("in")(app.count_calls)))
+def test_a_closure_with_a_name_is_imported(client, conn):
     client.enqueue_many("q", [1, 2])
-    Worker(client, {"q": Consumer(handler)}, processes=1).run(until_idle=True)
-    assert results(conn) == [[[2 * n, "in", n, False], "outer", n, True] for n in (1, 2)]
+    handlers = {"q": Consumer(app.HANDLERS["q"])}
+    Worker(client, handlers, processes=1).run(until_idle=True)
+    assert results(conn) == [[n, "outer", n, True] for n in (1, 2)]
+
+
+@pytest.mark.parametrize("handler", [lambda: app.tagged("x")(app.count_calls), lambda: lambda _: 1])
+def test_a_closure_or_lambda_without_a_name_fails_the_start(client, handler):
+    job_id = client.enqueue("q").job_id
+    with pytest.raises(InvalidArgument, match="the handler for queue q cannot be") as caught:
+        Worker(client, {"q": handler()}, processes=1).run(until_idle=True)
+    assert "at module level" in caught.value.hint
+    assert client.get_job(job_id).attempt == 0
+
+
+def test_the_packages_decorators_need_no_name(client, conn):
+    client.enqueue("q")
+    Worker(client, {"q": traced(timed(app.count_calls))}, processes=1).run(until_idle=True)
+    assert results(conn) == [0]
 
 
 def test_the_child_applies_the_middleware_of_tasks(client, conn):
@@ -38,20 +55,10 @@ def loader(client, handler):
     return pickle.dumps(loader_for(Worker(client, {"q": handler})._application))
 
 
-def test_a_module_level_handler_that_was_decorated_later_is_copied(client, monkeypatch):
-    handler = app.tagged("late")(app.count_calls)
-    monkeypatch.setattr(app, "HANDLERS", {"q": handler}, raising=False)
-    data = loader(client, handler)
-    app.HANDLERS["q"] = app.count_calls  # as after an import
-    loaded = pickle.loads(data)()
-    with loaded.client:
-        assert loaded.consumers["q"].handler(None)[1] == "late"
-
-
-def test_a_missing_global_fails_the_start_instead_of_the_jobs(client, monkeypatch):
-    data = loader(client, app.tagged("any")(app.count_calls))
-    monkeypatch.delattr(app, "CALLS")
-    with pytest.raises(NameError, match="'CALLS' is not defined when"):
+def test_a_name_with_another_value_in_the_child_fails_the_start(client, monkeypatch):
+    data = loader(client, app.HANDLERS["q"])
+    monkeypatch.setitem(app.HANDLERS, "q", app.count_calls)
+    with pytest.raises(LookupError, match="HANDLERS has another value after an import"):
         pickle.loads(data)()
 
 

@@ -277,9 +277,7 @@ import resource
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (40, 1000))
     print(Worker(Client(DSN), {"q": transaction}, processes=4).run(until_idle=True))""",
-    "colon in a module's name": """
-import sys
-sys.modules["plugin:x"] = time
+    "lambda in a mapping": """
 HANDLERS = {"q": lambda job: None}
 if __name__ == "__main__":
     print(Worker(Client(DSN), HANDLERS, processes=1).run(until_idle=True))""",

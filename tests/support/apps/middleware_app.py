@@ -38,18 +38,11 @@ def exclusive(handler):
     return wrapper
 
 
-class Forward:
-    def __init__(self, handler):
-        self.handler = handler
-
-    def __call__(self, job):
-        return self.handler(job)
-
-
 def count_calls(job):
     return len(CALLS)
 
 
+HANDLERS = {"q": tagged("outer", LOCK)(count_calls)}
 tasks = Tasks(Client(), middleware=[tagged("outer"), exclusive])
 
 

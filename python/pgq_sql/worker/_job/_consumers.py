@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ..._text._flags import require_booleans
@@ -80,6 +81,12 @@ class ConsumerOptions:
     def _lifespan(self, fail: Callable[[Exception], None] | None) -> Any:  # noqa: ARG002
         """Return the sync and async context manager within which a process calls the handler."""
         return nullcontext()
+
+    def _modules(self) -> list[str]:
+        """Return the modules in which a child process may find the handler by its name."""
+        handler: Any = getattr(self, "handler", None)
+        inner = handler.func if isinstance(handler, partial) else handler
+        return [getattr(one, "__module__", "") for one in (handler, inner)]
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,6 @@ from copy import copy
 from typing import Any
 
 from ...client._internal import running_loop, wait_hook
-from ._inheritance import follow_submitters
 
 current_call: ContextVar[Any] = ContextVar("pgq_sql.call")
 """Identifies the call in a handler, and in the tasks and callbacks that it creates."""
@@ -24,7 +23,6 @@ class StartContext:
     """The context variables at the start of a worker, a child process or a drain."""
 
     def __init__(self) -> None:
-        follow_submitters()
         self._context = copy_context()
         self._mutable = [
             (variable, value)
