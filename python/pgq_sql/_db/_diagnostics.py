@@ -9,13 +9,27 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 
-from ._charsets import can_store
-
 ERROR_LENGTH = 8192
 """The length to which the schema truncates an error. SQL_ASCII counts it in bytes."""
 LABEL_BYTES = 200
 
 _NON_ASCII = re.compile(r"[^\x00-\x7f]")
+# Python's EUC_JP has these characters, but the server's does not.
+_NOT_IN_EUC_JP = frozenset("\xa2\xa3\xa5\xa6\xac\u2016\u203e\u2212\u301c")
+
+
+def can_store(text: str, encoding: str) -> bool:
+    """Whether the server is certain to accept a text. In an EUC encoding, it accepts more."""
+    if text.isascii() or encoding in ("UTF8", "SQL_ASCII"):
+        return True
+    if encoding == "EUC_JIS_2004" or (encoding == "EUC_JP" and _NOT_IN_EUC_JP & set(text)):
+        return False
+    codec = encoding.replace("WIN", "cp").replace("KOI8", "koi8_")
+    try:
+        # Python's EUC_KR spells a missing syllable with eight bytes, and the server does not.
+        return all(len(character.encode(codec)) < 8 for character in set(text))
+    except (UnicodeEncodeError, LookupError):  # Python has no EUC_TW
+        return False
 
 
 def may_need_escaping(values: Mapping[str, object]) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
 from psycopg.abc import AdaptContext, Buffer
@@ -55,7 +54,7 @@ def _timestamp(data: bytes) -> datetime:
         return EARLIEST if microseconds < 0 else LATEST
 
 
-def loaders(loads: Loads, decode: Callable[[bytes], str] = bytes.decode) -> Loaders:
+def loaders(loads: Loads) -> Loaders:
     """Return the loaders to register on a client's cursors."""
 
     class JsonLoader(Loader):
@@ -66,7 +65,7 @@ def loaders(loads: Loads, decode: Callable[[bytes], str] = bytes.decode) -> Load
             stored = bytes(data)[1:]
             # An exception would discard the other jobs, which are already claimed or deleted.
             try:
-                text = decode(stored)
+                text = stored.decode()
             except UnicodeDecodeError as error:
                 return Unreadable(stored.decode("ascii", "backslashreplace"), error)
             try:
@@ -77,13 +76,10 @@ def loaders(loads: Loads, decode: Callable[[bytes], str] = bytes.decode) -> Load
     return [(types["jsonb"].oid, JsonLoader), (types["timestamptz"].oid, TimestampLoader)]
 
 
-def text_loader(decode: Callable[[bytes], str]) -> type[Loader]:
-    """Return a loader class that decodes text with the given function."""
+class LenientTextLoader(Loader):
+    """Loads UTF-8. Invalid bytes, which a SQL_ASCII database can hold, become U+FFFD."""
 
-    class TextLoader(Loader):
-        format = Format.BINARY
+    format = Format.BINARY
 
-        def load(self, data: Buffer) -> str:
-            return decode(bytes(data))
-
-    return TextLoader
+    def load(self, data: Buffer) -> str:
+        return str(data, "utf-8", "replace")

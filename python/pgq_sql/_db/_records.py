@@ -1,8 +1,7 @@
 """A form of call that depends on neither the driver nor `client_encoding`.
 
 Arguments are sent as ASCII text and cast by the server. Each row is returned as a record in
-PostgreSQL's binary format, with text in the server encoding. The client decodes that text, because
-one value that the server cannot convert would fail the whole statement. The record travels as
+PostgreSQL's binary format, whose text the server converts to UTF-8. The record travels as
 hexadecimal text, because pg8000 misreads a bytea if `bytea_output` is `escape`.
 """
 
@@ -12,7 +11,6 @@ import re
 from base64 import b64encode
 from binascii import a2b_hex
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from datetime import timedelta
 from functools import lru_cache
 from typing import Any
@@ -24,10 +22,9 @@ from psycopg.postgres import types
 from psycopg.pq import Format
 
 from ._arrays import interval_literal, with_literals
-from ._charsets import UNMAPPED, decode
 from ._conninfo import AnyConnection
 from ._json import Loads
-from ._loaders import loaders, text_loader
+from ._loaders import LenientTextLoader, loaders
 
 Texts = dict[str, str | None]
 
@@ -35,17 +32,17 @@ ARGUMENT_OR_PERCENT = re.compile(r"%(?:\((\w+)\)s|%)")
 
 # record_send converts text to client_encoding. The columns before and after it change that setting
 # and restore it, so neither the driver nor a pooler sees a change. OFFSET 0 makes the server
-# evaluate the subquery's row first.
+# evaluate the subquery's row first. SQL_ASCII has nothing to convert, and asking for UTF8 would let
+# one job with invalid bytes fail every claim.
 _AS_RECORDS = """\
 select
   case when client <> wanted then pg_catalog.set_config('client_encoding', wanted, true) end,
   pg_catalog.encode(pg_catalog.record_send(r), 'hex'),
-  case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end,
-  pg_catalog.encode(pg_catalog.textsend(wanted || ' ' || client), 'hex')
+  case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end
 from (
   select r, pg_catalog.pg_client_encoding()::text as client,
-    case when pg_catalog.getdatabaseencoding() in {unmapped} then 'UTF8'
-      else pg_catalog.getdatabaseencoding()::text end as wanted
+    case pg_catalog.getdatabaseencoding() when 'SQL_ASCII' then 'SQL_ASCII'
+      else 'UTF8' end as wanted
   from ({call}) r offset 0) s"""
 
 ENCODING_QUERY = "select name from pg_catalog.current_setting('server_encoding') name"
@@ -93,7 +90,7 @@ def _rewritten(statement: bytes, in_base64: frozenset[str]) -> str:
         return argument
 
     call = ARGUMENT_OR_PERCENT.sub(rewrite, statement.decode())
-    return _AS_RECORDS.format(call=call, unmapped=UNMAPPED)
+    return _AS_RECORDS.format(call=call)
 
 
 def _texts(values: Mapping[str, object]) -> Texts:
@@ -110,14 +107,16 @@ def _text(transformer: abc.Transformer, value: object) -> str | None:
 
 
 class Reader:
-    """Reads the result of a statement from `as_records`.
+    """Reads the result of a statement from `as_records`. It is a psycopg adaptation context."""
 
-    Undecodable bytes become U+FFFD in text. JSON that has any becomes `Unreadable`.
-    """
+    connection = None
 
     def __init__(self, loads: Loads) -> None:
-        self._loads = loads
-        self._contexts: dict[bytes, _Context] = {}
+        self.adapters = AdaptersMap(psycopg.adapters)
+        for name in ("text", "name", "varchar"):
+            self.adapters.register_loader(name, LenientTextLoader)
+        for oid, loader in loaders(loads):
+            self.adapters.register_loader(oid, loader)
 
     def rows(self, fetched: Sequence[Any]) -> list[tuple[Any, ...]]:
         """Return the rows of the original statement."""
@@ -125,38 +124,5 @@ class Reader:
 
     def row_maker(self, _cursor: object = None) -> Callable[[Sequence[Any]], tuple[Any, ...]]:
         """Return a function that reads the rows of one result. This is a psycopg row factory."""
-        loader: abc.Loader | None = None
-
-        def read(row: Sequence[Any]) -> tuple[Any, ...]:
-            nonlocal loader
-            _, record, _, encodings = row
-            loader = loader or self._record_loader(a2b_hex(encodings))
-            return tuple(loader.load(a2b_hex(record)))
-
-        return read
-
-    def _record_loader(self, encodings: bytes) -> abc.Loader:
-        context = self._contexts.get(encodings)
-        if context is None:
-            context = _Context(self._loads, *encodings.decode().split())
-            self._contexts[encodings] = context
-        return Transformer(context).get_loader(types["record"].oid, Format.BINARY)
-
-
-class _Context:
-    """A psycopg adaptation context for one pair of server and client encoding."""
-
-    connection = None
-
-    def __init__(self, loads: Loads, server: str, client: str) -> None:
-        def read_text(data: bytes, errors: str = "replace") -> str:
-            with suppress(UnicodeDecodeError):
-                return decode(data, server)
-            # SQL_ASCII declares no encoding, so bytes that are not UTF-8 may be in the client's.
-            return decode(data, client if server == "SQL_ASCII" else server, errors)
-
-        self.adapters = AdaptersMap(psycopg.adapters)
-        for name in ("text", "name", "varchar"):
-            self.adapters.register_loader(name, text_loader(read_text))
-        for oid, loader in loaders(loads, lambda data: read_text(data, "strict")):
-            self.adapters.register_loader(oid, loader)
+        loader = Transformer(self).get_loader(types["record"].oid, Format.BINARY)
+        return lambda row: tuple(loader.load(a2b_hex(row[1])))

@@ -14,6 +14,7 @@ from .. import DeadLetter, InvalidJson, RunningJob, Snooze
 from ..worker._internal import (
     RecordedRetry,
     Unstorable,
+    can_store,
     context_of,
     describe,
     encoding_problem,
@@ -152,7 +153,7 @@ def _encode_for_atomic_ack(job: RunningJob, saved: Saved, value: object) -> obje
     ):
         return _encode_result(job, saved, value)
     with suppress(InvalidJson):  # the worker then drops the result, and logs the cause
-        _note_large_result(saved, json_text(plain))
+        _note_droppable_result(saved, json_text(plain))
     return plain  # SQL and `client.wait` then read the value itself
 
 
@@ -165,14 +166,14 @@ def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, An
         return _drop_result(job, error)
     if problem := encoding_problem(text, saved.encoding):
         return _drop_result(job, EncodeError(problem))
-    _note_large_result(saved, text)
+    _note_droppable_result(saved, text)
     return encoded
 
 
-def _note_large_result(saved: Saved, text: str) -> None:
-    if len(text) > SMALL_RESULT:
-        # A worker cannot read max_payload. If the database drops the result, the worker logs that,
-        # and this note tells a handle that there was one.
+def _note_droppable_result(saved: Saved, text: str) -> None:
+    if len(text) > SMALL_RESULT or not can_store(text, saved.encoding):
+        # A worker cannot read max_payload. If the database drops or rejects the result, the worker
+        # logs that, and this note tells a handle that there was one.
         saved.note_result()
 
 

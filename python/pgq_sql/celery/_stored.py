@@ -11,7 +11,7 @@ The saved values are what one run leaves for the next run and for `AsyncResult`:
     retried_for   the argument `exc` of the last retry
     failed_with   the final exception
     report        the arguments of the last `update_state` since the last retry
-    has_result    true if the task has returned a result that may exceed max_payload
+    has_result    true if the task has returned a result that the database may not store
 """
 
 import sys

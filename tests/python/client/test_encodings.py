@@ -13,7 +13,7 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
-from pgq_sql._db._charsets import can_store, decode
+from pgq_sql._db._diagnostics import can_store
 from pgq_sql.celery import App
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
@@ -23,9 +23,7 @@ from support.postgres.servers import install
 from support.worker.workers import Record
 
 # Text that each encoding can store.
-NATIVE = {"UTF8": "ä日", "SQL_ASCII": "ä日", "LATIN1": "äÿ", "WIN1252": "ä€", "EUC_JP": "日①髙"}
-# Bytes that each encoding accepts but cannot convert to UTF8.
-UNDECODABLE = {"SQL_ASCII": b"\xe4", "WIN1252": b"\x81", "EUC_JP": b"\xf5\xa1"}
+NATIVE = {"UTF8": "ä日", "SQL_ASCII": "ä日", "LATIN1": "äÿ", "WIN1252": "ä€", "EUC_JP": "日本"}
 UNICODE = ("UTF8", "SQL_ASCII")
 
 
@@ -177,9 +175,9 @@ def test_payload_is_stored_unchanged_or_rejected(dsn, queue, encoding, dumps):
 
 @pytest.mark.parametrize("run", [run_worker, drain])
 def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encoding, run):
-    if encoding not in UNDECODABLE:
-        pytest.skip("all stored text has a Unicode equivalent")
-    raw = f"convert_from('\\x{UNDECODABLE[encoding].hex()}', '{encoding}')"
+    if encoding != "SQL_ASCII":
+        pytest.skip("the server converts the text")
+    raw = "convert_from('\\xe4', 'SQL_ASCII')"
     with psycopg.connect(dsn) as other:
         ((bad,),) = other.execute(f"select job_id from pgq_sql.enqueue('{queue}', to_jsonb({raw}))")
         other.execute(f"select from pgq_sql.enqueue('{queue}', '1', group_key => {raw})")
@@ -187,8 +185,7 @@ def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encodin
     seen = Record()
     assert run(client, {queue: seen}).acked == 2
     assert {(job.payload, job.group_key) for job in seen.jobs} == {(1, "\ufffd"), (text, None)}
-    escapes = UNDECODABLE[encoding].decode("ascii", "backslashreplace")
-    assert client.get_job(bad).payload.text == f'"{escapes}"'
+    assert client.get_job(bad).payload.text == '"\\xe4"'
     assert "cannot decode the payload" in client.get_job(bad).last_error
 
 
@@ -204,7 +201,7 @@ def test_cli(client, dsn, queue, text):
         *(pytest.param(name, marks=pytest.mark.slow) for name in ("EUC_KR", "EUC_CN", "WIN1252")),
     ],
 )
-def test_mapping_matches_the_server(conn, charset):
+def test_the_server_accepts_what_is_not_escaped(conn, charset):
     conn.execute("""
         create function pg_temp.encoded(c text, charset name) returns bytea language plpgsql as $$
         begin return convert_to(c, charset);
@@ -217,8 +214,11 @@ def test_mapping_matches_the_server(conn, charset):
         {"e": charset},
     )
     for character, code, returned in rows:
-        assert can_store(character, charset) == (returned == character)
-        assert code is None or decode(code, charset) == returned
+        if can_store(character, charset):
+            assert code is not None, ascii(character)
+            assert returned == character
+        else:
+            assert code is None or charset.startswith("EUC")
 
 
 def test_a_celery_retry_keeps_its_arguments_and_escapes_its_error(client, encoding):

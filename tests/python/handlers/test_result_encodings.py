@@ -15,10 +15,11 @@ from support.client.drivers import DRIVERS
 from support.postgres.servers import install
 
 STORABLE, LACKING = {"a": ["§"]}, {"a": ["\N{GRINNING FACE}"]}
+SLOW = [pytest.param(name, marks=pytest.mark.slow) for name in ("EUC_JP", "EUC_TW")]
 only_latin1 = pytest.mark.parametrize("dsn", ["LATIN1"], indirect=True)
 
 
-@pytest.fixture(scope="module", params=["LATIN1", pytest.param("EUC_TW", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=["LATIN1", *SLOW])
 def dsn(server, request):
     name = f"pgq_test_{secrets.token_hex(6)}"
     with server.admin() as admin:
@@ -64,6 +65,22 @@ def test_each_mode(mode, client, caplog):
     assert "result dropped: database encoding" in caplog.text
 
 
+def return_or_raise(_job, action):
+    if action == "raise":
+        raise ValueError("\N{GRINNING FACE}")
+    return STORABLE if action == "fit" else LACKING
+
+
+def test_unstorable_text_repeats_no_job_and_blocks_no_other(mode, client):
+    ids = [mode.enqueue(client, return_or_raise, one) for one in ("fit", "lack", "raise") * 3]
+    mode.run(client, concurrency=1 if mode.in_child else 9)
+
+    jobs = list(map(client.get_job, ids))
+    expected = [("done", 1, STORABLE), ("done", 1, None), ("dead", 1, None)]
+    assert [(job.state, job.attempt, job.result) for job in jobs] == expected * 3
+    assert all(job.last_error.startswith("ValueError: \\U0001f600") for job in jobs[2::3])
+
+
 @pytest.mark.parametrize("driver", DRIVERS)
 def test_each_driver(client, dsn, driver):
     tasks = Tasks(client)
@@ -99,7 +116,7 @@ def test_a_drain_in_the_transaction_of_a_test(client, dsn, caplog):
         client.enqueue("q", conn=conn)
         assert drain(client, {"q": lambda _: LACKING}, conn=conn).acked == 1
 
-    assert "LATIN1 cannot store it: $.a[0]" in caplog.text
+    assert "LATIN1 lacks one of its characters" in caplog.text
 
 
 @only_latin1

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
 import psycopg
 
-from ..._db._charsets import UNMAPPED, can_store
+from ..._db._diagnostics import can_store
 from ..._db._json import Unstorable, as_stored, within_limit
 from ..._db._records import ENCODING_QUERY, server_encoding
 from ..._db._statements import JsonText
@@ -27,6 +27,7 @@ from ._sync_and_async import resolved
 ACKED_WITHOUT_RESULT = "acked without result"
 """The outcome of `settle_and_claim` for a result that is too large."""
 
+_LACKS_CHARACTER = "database encoding {} lacks one of its characters"
 _CONVERT_TEXT = "select n from pg_catalog.length(%(text)s::text) n"
 
 
@@ -77,14 +78,25 @@ def encode_result(job: HeldJob, result: object) -> JsonText | None:
 
 
 def encoding_problem(text: str, encoding: str) -> str | None:
-    """Describe the part of a JSON text that the database's encoding is known to lack."""
-    if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED) or can_store(text, encoding):
+    """Return why the database cannot store a text. In an EUC encoding, only the server knows."""
+    if encoding.startswith("EUC") or can_store(text, encoding):
         return None
-    path = "$"
-    with suppress(ValueError, RecursionError):  # the text may come from the application's `dumps`
-        strings = _strings(json.loads(text), path)
-        path = next((place for place, one in strings if not can_store(one, encoding)), path)
-    return f"database encoding {encoding} cannot store it: {path} has an unsupported character"
+    return _LACKS_CHARACTER.format(encoding)
+
+
+def problem_in(session: Any, text: str) -> str | None:
+    """Like `encoding_problem`, but ask the server on a worker's own session if necessary."""
+    encoding = session.encoding()
+    if _only_server_knows(text, encoding):
+        try:
+            session.select(_CONVERT_TEXT, text=str(text))
+        except (InvalidArgument, psycopg.errors.UntranslatableCharacter):
+            return _LACKS_CHARACTER.format(encoding)
+    return encoding_problem(text, encoding)
+
+
+def _only_server_knows(text: str, encoding: str) -> bool:
+    return encoding.startswith("EUC") and not can_store(text, encoding)
 
 
 def log_dropped_result(job: HeldJob, reason: str) -> None:
@@ -99,28 +111,15 @@ async def _problem_on(database: Any, conn: object, text: str) -> str | None:
         encoding = server_encoding(conn)
     else:
         ((encoding,),) = await resolved(database.select(conn, ENCODING_QUERY, {}))
-    if encoding not in UNMAPPED:
+    if not _only_server_knows(text, encoding):
         return encoding_problem(text, encoding)
-    # Only the server knows these encodings. The handler may hold the last connection of a pool.
+    # The handler may hold the last connection of a pool.
     with suppress(psycopg.OperationalError):  # without a second connection, the ack may still work
         other = await resolved(database.connect())
         try:
             await resolved(database.select(other, _CONVERT_TEXT, {"text": str(text)}))
         except InvalidArgument:
-            return f"database encoding {encoding} cannot store it"
+            return _LACKS_CHARACTER.format(encoding)
         finally:
             await resolved(other.close())
     return None
-
-
-def _strings(value: object, path: str) -> Iterator[tuple[str, str]]:
-    """Yield the path and the text of each string and key in a JSON value."""
-    if isinstance(value, str):
-        yield path, value
-    elif isinstance(value, list):
-        for index, item in enumerate(value):
-            yield from _strings(item, f"{path}[{index}]")
-    elif isinstance(value, dict):
-        for key, item in value.items():
-            yield f"a key of {path}", key
-            yield from _strings(item, f"{path}.{key}")
