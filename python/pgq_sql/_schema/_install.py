@@ -12,7 +12,7 @@ import psycopg
 from psycopg import sql
 
 from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
-from .._db._dsn_errors import MALFORMED, hiding_password
+from .._db._dsn_errors import hiding_password
 from .._db._timeouts import LIFT_DURATION_LIMITS
 from ..errors import PgqError, VersionMismatch
 from . import _releases, _shared_schema, _warnings
@@ -397,7 +397,7 @@ def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
     """Connect to `dsn`, which defaults to PGQ_DSN and then to libpq's variables."""
     try:
         text = resolve_dsn(dsn, CONNECT_TIMEOUT)
-    except MALFORMED as error:
+    except psycopg.ProgrammingError as error:
         raise Unreachable(f"not a connection string: {with_hint(error)}", hint=WHERE) from error
     try:
         with hiding_password(text):
