@@ -12,7 +12,6 @@ import psycopg
 from psycopg.rows import tuple_row
 
 from . import _drivers
-from ._connection_hints import conn_advice
 from ._drivers import AsyncFetch, Fetch
 from ._records import Texts
 from ._session_binds import sync_session
@@ -151,7 +150,7 @@ def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
         return conn.fetch
     fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
     if fetch is None:
-        advice = _FOR_ASYNC_CONN if _is_async(conn) else conn_advice(conn)
+        advice = _FOR_ASYNC_CONN if _is_async(conn) else ""
         raise TypeError(
             "conn must be a psycopg Connection or Cursor, a SQLAlchemy Connection or Session,"
             f" or a Django or psycopg2 connection, not {_type_name(conn)}{advice}"
@@ -171,7 +170,7 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
         return conn.fetch
     fetch = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)
     if fetch is None:
-        advice = _FOR_SYNC_CONN if _is_sync(conn) else conn_advice(conn)
+        advice = _FOR_SYNC_CONN if _is_sync(conn) else ""
         raise TypeError(
             "conn must be a psycopg AsyncConnection or AsyncCursor, a SQLAlchemy AsyncConnection"
             f" or AsyncSession, or an asyncpg connection, not {_type_name(conn)}{advice}"

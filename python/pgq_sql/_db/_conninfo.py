@@ -6,8 +6,7 @@ import inspect
 import os
 import re
 import select
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -15,7 +14,6 @@ import psycopg
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import ConnStatus
 
-from ._connection_hints import conninfo_advice, is_connection
 from ._dsn_errors import parse_dsn
 
 if TYPE_CHECKING:
@@ -183,27 +181,11 @@ def discard(conn: AnyConnection) -> None:
 def check_pool(pool: object, kind: str) -> None:
     """Raise TypeError unless `pool` behaves like the psycopg_pool class named `kind`."""
     is_async = inspect.iscoroutinefunction(getattr(pool, "close", None))
-    if not hasattr(pool, "connection") or is_async != kind.startswith("Async"):
-        raise TypeError(_not_a_pool(pool, kind))
-
-
-@contextmanager
-def using_pool(pool: object, kind: str) -> Iterator[None]:
-    """Explain the failure of a connection that was given in place of a pool.
-
-    `check_pool` accepts such an object, because a client that always gets `conn=` never uses it.
-    """
-    try:
-        yield
-    except (TypeError, AttributeError) as error:
-        if is_connection(pool):
-            raise type(error)(_not_a_pool(pool, kind)) from error
-        raise
-
-
-def _not_a_pool(given: object, kind: str) -> str:
-    actual = type(given)
-    return (
-        f"conninfo must be a connection string or psycopg_pool.{kind},"
-        f" not {actual.__module__}.{actual.__qualname__}{conninfo_advice(given)}"
-    )
+    # Connections, cursors and sessions have a `connection` too.
+    lends = callable(getattr(pool, "connection", None)) and not hasattr(pool, "commit")
+    if not lends or is_async != kind.startswith("Async"):
+        raise TypeError(
+            f"conninfo must be a connection string or psycopg_pool.{kind},"
+            f" not {type(pool).__module__}.{type(pool).__qualname__}."
+            " A connection or session belongs in each call, as in enqueue(..., conn=connection)."
+        )

@@ -1,9 +1,8 @@
-"""Errors name the mistake in a connection string, and never show its password."""
+"""No error shows the password of a connection string."""
 
 import asyncio
 import os
 import random
-import re
 import socket
 import subprocess
 import sys
@@ -83,7 +82,7 @@ USES = {
 @pytest.mark.parametrize("use", USES)
 def test_no_exception_shows_the_password(no_hosts, caplog, use):
     for dsn in generated(300):
-        with pytest.raises((psycopg.Error, PgqError, UnicodeError)) as raised:
+        with pytest.raises((psycopg.Error, PgqError)) as raised:
             USES[use](dsn)
         assert MARK not in chain(raised.value) + caplog.text, ascii(dsn)
 
@@ -91,31 +90,15 @@ def test_no_exception_shows_the_password(no_hosts, caplog, use):
 @pytest.mark.parametrize(
     ("dsn", "mistake"),
     [
-        (f'"{URL}"', "Remove the quotes"),
-        ("postgis://db.invalid", "must begin with postgresql://"),
-        (URL.format("7%x"), "invalid percent-encoding"),
-        (URL.format("a@b"), "the host contains @"),
-        ("postgresql://app:a@b/c@db", "the database name contains @"),
-        (URL.format("1/b"), "the database name contains @"),
-        (f"{URL}?sslmod=require", '"sslmod".* sslmode'),
-        ("database=shop password=a", '"database".* dbname'),
-        ("host = 'db.invalid' database = 'shop'", '"database"'),
-        ("postgresql://db.invalid/shop&password=a?b=c", "password option before"),
-        ("postgresql://db.invalid?password=a@b?c=d", "password option before"),
-        ("password=a username=app", "unknown setting.* user "),
-        (f"{URL}?ssl=true&port=1&schema=a", '"schema"'),
-        (f"{URL}?sslmode", "name=value"),
-        ("Host=db.invalid;Password=a", "semicolons"),
-        ("host=db.invalid;pwd=a", "the value of host"),
-        (f"{URL}?sslaccept=strict", "sslmode=verify-full"),
-        ("password=a b", "single quotes"),
-        ("host= password=a", "the value of host"),
+        (f'"{URL}"', "seems malformed"),
+        (URL.format("a@b"), "seems malformed"),
+        (URL.format("%ab"), "seems malformed"),
         (URL.format("a%40b"), "unknown host"),
         ("postgresql://name%40server:a@db.invalid/shop", "unknown host"),
         ("host=db.invalid user=name@server password=a", "unknown host"),
     ],
 )
-def test_the_error_names_the_mistake(no_hosts, dsn, mistake):
+def test_only_a_malformed_string_hides_the_cause(no_hosts, dsn, mistake):
     with pytest.raises(psycopg.Error, match=mistake):
         Client(dsn).check()
 
@@ -161,7 +144,7 @@ def test_the_pytest_plugin_prints_no_password(tmp_path, password):
         text=True,
         check=False,
     )
-    assert ("OperationalError" if password == MARK else "percent-encoding") in done.stdout
+    assert ("OperationalError" if password == MARK else "percent-encoded") in done.stdout
     assert MARK not in done.stdout + done.stderr
 
 
@@ -171,44 +154,15 @@ def test_a_connection_in_place_of_a_pool_names_conn(database):
         creator=lambda: psycopg.connect(database),
         poolclass=sqlalchemy.NullPool,
     )
-    with Client(database) as client:
-        client.create_queue("given")
     with psycopg.connect(database) as conn, engine.connect() as wrapped, Session(engine) as session:
-        for given in conn, wrapped, session:
-            client = Client(given)
-            assert client.enqueue("given", conn=given)
-            with pytest.raises((TypeError, AttributeError), match="conn=connection"):
-                client.enqueue("given")
-
-
-@pytest.mark.parametrize("value", ["a@/?#%&=+:'\\é", "a b+c"])
-def test_the_hint_for_an_engine_preserves_its_settings(value):
-    url = sqlalchemy.URL.create("postgresql+psycopg", "app", value, query={"options": value})
-    engine = sqlalchemy.create_engine(url)
-    with pytest.raises(TypeError) as raised:
-        Client(engine)
-    usual, with_space = re.findall(r"[Pp]ass (.*?\))\.(?: |$)", str(raised.value))
-    dsn = eval(with_space if " " in value else usual, {"engine": engine, "psycopg": psycopg})
-    given = conninfo_to_dict(dsn.replace("+psycopg", ""))
-    assert given == {"user": "app", "password": value, "options": value}
-
-
-def test_the_hint_for_an_engine_keeps_all_hosts():
-    with pytest.raises(TypeError) as raised:
-        Client(sqlalchemy.make_url("postgresql://"))
-    query = re.search(r" as (\?\S+)\.$", str(raised.value))[1]
-    dsn = sqlalchemy.make_url(f"postgresql:///{query}").render_as_string(hide_password=False)
-    assert conninfo_to_dict(dsn) == {"host": "a,b", "port": "5432,5433"}
-
-
-def test_an_unusual_database_name_keeps_the_cause(database):
-    with pytest.raises(psycopg.OperationalError, match='"shop@eu" does not exist'):
-        Client(make_conninfo(database, dbname="shop@eu")).check()
+        for given in conn, conn.cursor(), wrapped, session:
+            with pytest.raises(TypeError, match="conn=connection"):
+                Client(given)
 
 
 @pytest.mark.parametrize("rest", [f"1/{MARK}@db", f"a@b/{MARK}@db/shop", f"a@b/{MARK}@db:5432"])
 def test_a_host_that_exists_does_not_reveal_the_password(no_hosts, tmp_path, rest):
-    with pytest.raises(psycopg.OperationalError, match="the database name contains @"):
+    with pytest.raises(psycopg.OperationalError, match="seems malformed"):
         Client(f"postgresql://app:{rest}?host={quote(str(tmp_path))}").check()
 
 

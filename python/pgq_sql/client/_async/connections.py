@@ -15,7 +15,7 @@ from psycopg import AsyncConnection, OperationalError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import AsyncPool, check_pool, discard, is_null_pool, using_pool
+from ..._db._conninfo import AsyncPool, check_pool, discard, is_null_pool
 from ..._db._inherited_pools import has_threads, may_be_inherited
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
@@ -297,22 +297,21 @@ class PoolConnections:
 
     @asynccontextmanager
     async def _borrow(self, **options: float) -> AsyncIterator[AsyncConnection[Any]]:
-        with using_pool(self._pool, "AsyncConnectionPool"):
-            async_check_loop_for(self._pool)
-            while True:
-                async with self._pool.connection(**options) as conn:
-                    if self._sessions.can_serve(conn):
-                        _fork.connections.add(conn)
-                        try:
-                            yield conn
-                        except REFUSALS as refusal:
-                            _discard_if_stale(self._sessions, conn, refusal)
-                            raise
-                        finally:
-                            _fork.connections.discard(conn)
-                        return
-                    # A restart or switchover affects all pooled connections, so try the next.
-                    discard(conn)
+        async_check_loop_for(self._pool)
+        while True:
+            async with self._pool.connection(**options) as conn:
+                if self._sessions.can_serve(conn):
+                    _fork.connections.add(conn)
+                    try:
+                        yield conn
+                    except REFUSALS as refusal:
+                        _discard_if_stale(self._sessions, conn, refusal)
+                        raise
+                    finally:
+                        _fork.connections.discard(conn)
+                    return
+                # A restart or switchover affects all pooled connections, so try the next.
+                discard(conn)
 
     async def close(self) -> None:
         self._for_handlers = False

@@ -15,7 +15,7 @@ from psycopg import Connection, OperationalError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import Pool, check_pool, discard, is_null_pool, using_pool
+from ..._db._conninfo import Pool, check_pool, discard, is_null_pool
 from ..._db._inherited_pools import has_threads, may_be_inherited
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
@@ -292,22 +292,21 @@ class PoolConnections:
 
     @contextmanager
     def _borrow(self, **options: float) -> Iterator[Connection[Any]]:
-        with using_pool(self._pool, "ConnectionPool"):
-            check_loop_for(self._pool)
-            while True:
-                with self._pool.connection(**options) as conn:
-                    if self._sessions.can_serve(conn):
-                        _fork.connections.add(conn)
-                        try:
-                            yield conn
-                        except REFUSALS as refusal:
-                            _discard_if_stale(self._sessions, conn, refusal)
-                            raise
-                        finally:
-                            _fork.connections.discard(conn)
-                        return
-                    # A restart or switchover affects all pooled connections, so try the next.
-                    discard(conn)
+        check_loop_for(self._pool)
+        while True:
+            with self._pool.connection(**options) as conn:
+                if self._sessions.can_serve(conn):
+                    _fork.connections.add(conn)
+                    try:
+                        yield conn
+                    except REFUSALS as refusal:
+                        _discard_if_stale(self._sessions, conn, refusal)
+                        raise
+                    finally:
+                        _fork.connections.discard(conn)
+                    return
+                # A restart or switchover affects all pooled connections, so try the next.
+                discard(conn)
 
     def close(self) -> None:
         self._for_handlers = False
