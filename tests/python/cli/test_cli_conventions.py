@@ -166,11 +166,11 @@ def test_an_export_given_to_many_is_rejected(database, client):
 def test_import_names_the_line_and_the_cause_of_invalid_json(database):
     header = pgq(database, "export").out.splitlines()[0]
     for text, message in {
-        f'{header}\n\n{{"a": 1,}}': "Remove the trailing comma",
+        f'{header}\n\n{{"a": 1,}}': "line 3: not JSON: ",
         f'{header}\n\n{{"a": "b': "line 3: not JSON: Unterminated string starting at column 7",
         f'{header}\n{{"a": NaN}}': "line 2: not JSON: NaN",
-        header * 2: "Put each value on its own line",
-        json.dumps(json.loads(header), indent=2): "line 1: the value is incomplete",
+        header * 2: "Each line must hold one whole JSON value",
+        json.dumps(json.loads(header), indent=2): "line 1: not JSON: ",
     }.items():
         result = pgq(database, "import", "-", text=text, fails=True)
         assert result.code == 1

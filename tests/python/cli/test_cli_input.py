@@ -12,13 +12,10 @@ from pgq_sql.cli._input import lines, payloads
 from support.commands.cli import UNREACHABLE, pgq
 
 
-def test_encodings_and_line_ends(monkeypatch, tmp_path):
+def test_encodings_and_line_ends(tmp_path):
     file = tmp_path / "jobs"
     encodings = ("utf-8", "utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be")
-    for encoding, mark, end, size in product(
-        encodings, ("", "\ufeff"), ("\n", "\r\n", "\r"), (4, 5, 99)
-    ):
-        monkeypatch.setattr(lines, "CHUNK", size)
+    for encoding, mark, end in product(encodings, ("", "\ufeff"), ("\n", "\r\n", "\r")):
         file.write_bytes(f'{mark}"ë😀\u2028"{end} {end}{mark}2'.encode(encoding))
         assert list(lines.numbered_lines(str(file))) == [(1, '"ë😀\u2028"'), (3, "2")]
 
@@ -26,19 +23,11 @@ def test_encodings_and_line_ends(monkeypatch, tmp_path):
 @pytest.mark.parametrize(
     ("data", "message"),
     [
-        (b'1\r\r"Zo\xeb"', "line 3 of stdin is not UTF-8. If it is Windows-1252"),
-        ("1\n22".encode("utf-16")[:-1], "line 2 of stdin is not UTF-16"),
-        (gzip.compress(b"1", mtime=0), "compressed with gzip"),
-        ("[\n  1\n]", "jq -c '.[]'"),
-        ('{"a": 1,\n"b": 2}', "jq -c '.'"),
-        ("1\n\n{},", "line 3: not JSON: Extra data at column 3. Remove the trailing comma"),
-        ("[1,]", "trailing comma"),
-        ("{'a': 1}", "double quotes"),
-        ("# jobs", "no comments"),
-        ("```json", "Markdown fence"),
-        ("[None]", "or null"),
-        ("{}{}", "one value per line"),
-        ("[\xa01]", "U+00A0"),
+        (b'1\r\r"Zo\xeb"', "stdin is not text in UTF-8"),
+        ("1\n22".encode("utf-16")[:-1], "stdin is not text in UTF-8, UTF-16"),
+        (gzip.compress(b"1", mtime=0), "decompress it"),
+        ("[\n  1\n]", "Each line must hold one whole JSON value"),
+        ("1\n\n{},", "line 3: not JSON: Extra data at column 3"),
     ],
 )
 def test_messages_name_the_cause(data, message):
@@ -68,10 +57,11 @@ def test_unread_stdin(data, monkeypatch, capsys):
 @pytest.mark.parametrize("read", [payloads.read_lines, payloads.read_payload])
 def test_reading_stops_at_the_limit(read, monkeypatch):
     stream = io.BytesIO(b"1" * 2 * lines.MAX_LENGTH)
+    monkeypatch.setattr(stream, "close", lambda: None)
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(stream))
     with pytest.raises(typer.BadParameter, match="too large"):
         read("-", lambda: 0)
-    assert stream.tell() <= lines.MAX_LENGTH + 2 * lines.CHUNK
+    assert stream.tell() <= lines.MAX_LENGTH + (1 << 17)
 
 
 def test_max_payload_raises_the_limit(monkeypatch, database, client):
@@ -80,3 +70,12 @@ def test_max_payload_raises_the_limit(monkeypatch, database, client):
     assert pgq(database, "enqueue", "q", "-", text="1" * 30).out == "job 1: inserted\n"
     result = pgq(database, "enqueue", "small", "--many", "-", text="1\n" + "1" * 30, fails=True)
     assert "line 2 is too large: it has more than 20 characters" in result.err
+
+
+def test_a_line_at_the_limit_stays_whole(monkeypatch, tmp_path):
+    monkeypatch.setattr(lines, "MAX_LENGTH", 3)
+    texts = ["123", "1234", "12345", "1", "12345"]
+    (file := tmp_path / "jobs").write_text("\n".join(texts))
+    assert [text for _, text in lines.numbered_lines(str(file), lambda: 5)] == texts
+    with pytest.raises(typer.BadParameter, match="line 3 is too large"):
+        list(lines.numbered_lines(str(file), lambda: 4))

@@ -12,7 +12,7 @@ from .._command import Invocation, Result, command
 from .._input.lines import MAX_LENGTH, numbered_lines
 from .._input.options import integer_option
 from .._input.parsers import syntax_error
-from .._input.payloads import conversion_advice
+from .._input.payloads import ONE_PER_LINE
 from .._operations.changes import record_counts
 from .._output.messages import FAILED, fail, progress
 from .._output.values import escape
@@ -78,8 +78,7 @@ def _lines(file: str, max_line: int, show: Callable[[int], None]) -> Iterator[st
     for number, line in numbered_lines(file, lambda: max_line, "--max-line"):
         # The server would name the line, but not the cause.
         if cause := syntax_error(line):
-            advice = None if previous else conversion_advice(line, file, "import")
-            raise InvalidArgument(f"line {number}: {advice or cause}")
+            raise InvalidArgument(f"line {number}: {cause}. {ONE_PER_LINE}")
         yield from repeat("", number - previous - 1)
         yield line
         previous = number

@@ -30,8 +30,7 @@ def json_value(text: str) -> Raw:
     except RecursionError as error:
         raise typer.BadParameter("the JSON value is nested too deeply") from error
     except json.JSONDecodeError as error:
-        several = "For several jobs, use enqueue --many with one value per line"
-        raise typer.BadParameter(_describe(error, several)) from error
+        raise typer.BadParameter(_describe(error)) from error
     except MemoryError:
         raise typer.BadParameter(too_large(text)) from None
     except ValueError as error:
@@ -44,7 +43,7 @@ def syntax_error(line: str) -> str | None:
     try:
         _SYNTAX.decode(line)
     except json.JSONDecodeError as error:
-        return _describe(error, "Put each value on its own line")
+        return _describe(error)
     except ValueError as error:
         return f"not JSON: {error}"
     except (RecursionError, MemoryError):  # the server has its own limits
@@ -60,29 +59,9 @@ def too_large(text: str) -> str:
     )
 
 
-def _describe(error: json.JSONDecodeError, if_several: str) -> str:
+def _describe(error: json.JSONDecodeError) -> str:
     line = f"line {error.lineno}, " if "\n" in error.doc.rstrip() else ""
-    cause = f"{error.msg.removesuffix(' at')} at {line}column {error.colno}"
-    return f"not JSON: {cause}{_syntax_hint(error, if_several)}"
-
-
-def _syntax_hint(error: json.JSONDecodeError, if_several: str) -> str:
-    before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
-    if rest.startswith(tuple("'\u2018\u2019\u201c\u201d\u201e")):
-        return '. JSON requires straight double quotes (")'
-    if rest.startswith(("#", "//", "/*")):
-        return ". JSON has no comments"
-    if rest.startswith("```"):
-        return ". Remove the Markdown fence"
-    if rest.startswith(("True", "False", "None")):
-        return ". Write true, false or null"
-    if re.match(r",\s*([]}]|$)", "," + rest if before.endswith(",") and rest else rest):
-        return ". Remove the trailing comma"
-    if error.msg == "Extra data" and rest.startswith(("{", "[")):
-        return f". {if_several}"
-    if rest and not rest[0].isprintable():
-        return f". Remove or escape the invisible character U+{ord(rest[0]):04X}"
-    return ""
+    return f"not JSON: {error.msg.removesuffix(' at')} at {line}column {error.colno}"
 
 
 def json_object(text: str) -> Raw:

@@ -17,10 +17,12 @@ from ...client._internal import database_of
 from ...client._shard_scope import on_shards_of
 from ...errors import NotAllowed
 from .._output.messages import warn
-from .lines import CHUNK, Limit, numbered_lines, read_text
+from .lines import Limit, numbered_lines, read_stdin
 from .parsers import Raw, json_value, too_large
 
 EXPORT_FORMAT = "pgq_sql.export"
+_MAX_HEADER = 1 << 16
+ONE_PER_LINE = "Each line must hold one whole JSON value"
 
 
 def payload_limit(
@@ -48,12 +50,12 @@ def read_payload(text: str | None, limit: Limit) -> Raw:
         if _stdin_has_input():
             warn("the payload is {}, because stdin is read only if PAYLOAD is -")
         return Raw("{}")
-    return _parse(read_text("-", limit) if text == "-" else text, "PAYLOAD")
+    return _parse(read_stdin(limit) if text == "-" else text, "PAYLOAD")
 
 
 def read_value(text: str) -> Raw:
     """Parse the VALUE argument, reading stdin if it is `-`."""
-    return _parse(read_text("-") if text == "-" else text, "VALUE")
+    return _parse(read_stdin() if text == "-" else text, "VALUE")
 
 
 def _stdin_has_input() -> bool:
@@ -85,47 +87,23 @@ def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
         try:
             payloads[location] = _parse(line, location)
         except typer.BadParameter as error:
-            if not payloads and (advice := conversion_advice(line, file, "--many")):
-                error.message = advice
+            error.message += f". {ONE_PER_LINE}"
             raise
     if len(payloads) == 1 and line.lstrip().startswith("["):
         warn(
             "the input is one array, so it becomes one job. For one job per element, convert it "
-            f"to JSON Lines with: {_jq('.[]', file)}"
+            "to JSON Lines with: jq -c '.[]'"
         )
     return payloads
 
 
 def _is_export_header(line: str) -> bool:
-    if EXPORT_FORMAT in line and len(line) < CHUNK:
+    if EXPORT_FORMAT in line and len(line) < _MAX_HEADER:
         with suppress(ValueError, RecursionError):
             match json.loads(line):
                 case {"type": "header", "format": name}:
                     return bool(name == EXPORT_FORMAT)
     return False
-
-
-def conversion_advice(first_line: str, file: str, reader: str) -> str | None:
-    """Return how to convert the input to JSON Lines, if its first value spans several lines."""
-    if not _is_incomplete(first_line):
-        return None
-    command = _jq(".[]" if first_line.lstrip().startswith("[") else ".", file)
-    return (
-        f"the value is incomplete. {reader} reads JSON Lines, which has one value on each line. "
-        f"Convert the input with: {command}"
-    )
-
-
-def _is_incomplete(line: str) -> bool:
-    try:
-        json.loads(line, object_hook=len, parse_int=len)
-    except (json.JSONDecodeError, RecursionError, MemoryError) as error:
-        return getattr(error, "pos", None) == len(line)
-    return False
-
-
-def _jq(expression: str, file: str) -> str:
-    return f"jq -c '{expression}'" + ("" if file == "-" else f" {shlex.quote(file)}")
 
 
 def _parse(text: str, location: str) -> Raw:
