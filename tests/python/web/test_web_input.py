@@ -59,7 +59,7 @@ def refusal(web, path, **entered):
 )
 def test_a_wrong_duration_returns_the_form(web, client, path, name):
     for text, message in {
-        "1,5 hours": "is ambiguous: write 1.5hours",
+        "1,5 hours": "is not a duration",
         "15": "is ambiguous: write 15s or 15m",
         "-1h": "is negative",
         '"><i>': "is not a duration",
@@ -140,7 +140,7 @@ def test_correct_a_delay_in_a_browser(page, url, client):
     delay = page.get_by_label("Or a delay from now")
     delay.fill("1,5 hours")
     page.click("button:text('Reschedule 1 job')")
-    expect(page.locator("#problem")).to_contain_text("1,5 hours is ambiguous")
+    expect(page.locator("#problem")).to_contain_text("1,5 hours is not a duration")
     expect(delay).to_have_value("1,5 hours")
     delay.fill("1.5 hours")
     before = datetime.now(UTC)
@@ -201,6 +201,6 @@ def test_forms_reach_each_shard_through_a_router(cluster):
             assert client.resume_group(queue, "k")
             job_id = client.enqueue(queue).job_id
             reschedule = f"/jobs/{job_id}/reschedule"
-            assert "is ambiguous" in refusal(web, reschedule, delay="1,5 hours")
+            assert "is not a duration" in refusal(web, reschedule, delay="1,5 hours")
             send(web, web.get(reschedule), delay="1.5 hours").raise_for_status()
             assert client.get_job(job_id).state == "scheduled"
