@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from rich.table import Table as RichTable
 
 
-MIN_WIDTH = 6
-"""The width below which a text column is never truncated."""
 READABLE_WIDTH = 16
 """Optional columns are dropped before a text column becomes narrower than this."""
 GAP = 2
@@ -90,37 +88,20 @@ def build_table(
     ):
         if sum(other.readable_width + GAP for other in columns) - GAP > width:
             columns.remove(column)
-    widths = [column.width for column in columns]
-    available = width - GAP * (len(columns) - 1)
-    if sum(widths) > available:
-        widths = _narrowed(columns, available)
+    is_narrow = sum(column.width + GAP for column in columns) - GAP > width
     table = RichTable(box=None, padding=(0, GAP, 0, 0), pad_edge=False)
-    for column, size in zip(columns, widths, strict=True):
+    for column in columns:
+        size = column.wrapped_width if is_narrow else column.width
+        heading = column.name if len(column.name) <= size else column.name.replace(" ", "\n")
         table.add_column(
-            Text(
-                column.name if len(column.name) <= size else column.name.replace(" ", "\n"),
-                style="bold",
-            ),
+            Text(heading, style="bold"),
             justify="right" if column.is_numeric else "left",
             overflow="fold" if wrap else "ellipsis",
-            no_wrap=not wrap,
-            width=size,
+            no_wrap=column.is_fixed,  # Rich narrows the other columns, the widest first
         )
     for line in zip(*(column.values for column in columns), strict=True):
-        table.add_row(*(Text(format_cell(value)) for value in line))
+        table.add_row(*(Text(format_cell(value), no_wrap=not wrap) for value in line))
     return table
-
-
-def _narrowed(columns: Sequence[_Column], available: int) -> list[int]:
-    """Wrap the headings, then shrink the widest text columns until the table fits."""
-    widths = [column.wrapped_width for column in columns]
-    texts = [index for index, column in enumerate(columns) if not column.is_fixed]
-    while texts and sum(widths) > available:
-        widest = max(texts, key=widths.__getitem__)
-        if widths[widest] <= MIN_WIDTH:
-            break
-        widths[widest] -= 1
-    return widths
 
 
 def _all_of_type(values: Iterable[object], kind: Any) -> bool:
