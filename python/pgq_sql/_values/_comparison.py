@@ -34,28 +34,45 @@ def difference(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
     if has_fields:
         return _of_fields(sent, arrived, opaque)
     if isinstance(sent, list | tuple | deque):
-        if getattr(sent, "maxlen", None) != getattr(arrived, "maxlen", None):
-            return ": the maxlen of a deque cannot be stored"
-        if len(sent) != len(arrived):
-            return _CHANGED
-        sent, arrived = dict(enumerate(sent)), dict(enumerate(arrived))
-    elif isinstance(sent, Mapping | set | frozenset):
-        if isinstance(arrived, OrderedDict) and list(sent) != list(arrived):
-            return ": jsonb does not keep the order of keys; send a list of pairs"
-        members = {one: one for one in arrived}  # == ignores their classes and private attributes
-        if members.keys() != set(sent) or any(difference(k, members[k], opaque) for k in sent):
-            return ": conversion to JSON and back changes a key or member"
-    elif isinstance(sent, datetime | time):
-        # In an hour that daylight saving time repeats, == is false between time zones.
-        return None if sent.isoformat() == arrived.isoformat() else _CHANGED
-    elif kind.__eq__ is object.__eq__ or not isinstance(same := sent == arrived, bool):
-        opaque.append(sent)
-    elif not same:
+        return _of_sequence(sent, arrived, opaque)
+    if isinstance(sent, Mapping | set | frozenset):
+        return _of_members(sent, arrived, opaque)
+    return _of_scalar(sent, arrived, opaque)
+
+
+def _of_sequence(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
+    if getattr(sent, "maxlen", None) != getattr(arrived, "maxlen", None):
+        return ": the maxlen of a deque cannot be stored"
+    if len(sent) != len(arrived):
         return _CHANGED
-    for key in sent if isinstance(sent, Mapping) else ():
+    return _of_values(dict(enumerate(sent)), dict(enumerate(arrived)), opaque)
+
+
+def _of_members(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
+    if isinstance(arrived, OrderedDict) and list(sent) != list(arrived):
+        return ": jsonb does not keep the order of keys; send a list of pairs"
+    members = {one: one for one in arrived}  # == ignores their classes and private attributes
+    if members.keys() != set(sent) or any(difference(k, members[k], opaque) for k in sent):
+        return ": conversion to JSON and back changes a key or member"
+    return _of_values(sent, arrived, opaque) if isinstance(sent, Mapping) else None
+
+
+def _of_values(sent: Mapping[Any, Any], arrived: Any, opaque: list[object]) -> str | None:
+    for key in sent:
         if found := difference(sent[key], arrived[key], opaque):
             return f".{key}{found}"
     return None
+
+
+def _of_scalar(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
+    if isinstance(sent, datetime | time):
+        # In an hour that daylight saving time repeats, == is false between time zones.
+        return None if sent.isoformat() == arrived.isoformat() else _CHANGED
+    kind: Any = type(sent)
+    if kind.__eq__ is object.__eq__ or not isinstance(same := sent == arrived, bool):
+        opaque.append(sent)
+        return None
+    return None if same else _CHANGED
 
 
 def _of_fields(sent: Any, arrived: Any, opaque: list[object]) -> str | None:
