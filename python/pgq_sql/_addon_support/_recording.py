@@ -19,7 +19,7 @@ OnEnd: TypeAlias = Callable[[Any, BaseException | None], None]
 Recorder: TypeAlias = AbstractContextManager[OnEnd]
 
 log = safe_logger("pgq_sql.metrics")
-log.addFilter(escape_message)
+log.logger.addFilter(escape_message)
 
 _warned_at: dict[str, float] = {}
 

@@ -15,7 +15,7 @@ from .._loggers import safe_logger
 from .._text._controls import escape_message
 
 log = safe_logger("pgq_sql.client")
-log.addFilter(escape_message)
+log.logger.addFilter(escape_message)
 
 SQLSTATE = "01JQ1"
 REPEAT_AFTER = 300

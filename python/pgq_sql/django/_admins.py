@@ -13,7 +13,7 @@ from django.conf import settings
 from django.core import mail
 
 from .._addon_support._django_locale import with_locale
-from .._loggers import chain, reporting_errors
+from .._loggers import reporting_errors
 from .._text._task_names import shown_task
 from ._connections import this_thread
 
@@ -75,7 +75,7 @@ def _send(job: Any, error: Exception) -> None:
     for handler in _mail_handlers("django"):
         if handler.level <= record.levelno:
             # The job's own exception must reach the worker.
-            with reporting_errors(record):
+            with reporting_errors(record.name):
                 handler.handle(record)
     this_thread.headers = None
 
@@ -83,5 +83,7 @@ def _send(job: Any, error: Exception) -> None:
 def _mail_handlers(name: str) -> Iterator[logging.Handler]:
     from django.utils.log import AdminEmailHandler
 
-    for logger in chain(logging.getLogger(name)):
+    logger: logging.Logger | None = logging.getLogger(name)
+    while logger:
         yield from (one for one in logger.handlers if isinstance(one, AdminEmailHandler))
+        logger = logger.parent if logger.propagate else None

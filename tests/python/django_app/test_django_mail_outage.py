@@ -84,6 +84,22 @@ def test_the_mail_server_is_down(project, logging, option):
     assert "ConnectionRefusedError" in done.stderr
 
 
+def test_a_log_handler_that_raises_skips_no_receiver(project):
+    project.write("shop/tasks.py", TASKS)
+    project.write(
+        "shop/tasks.py",
+        """
+        import logging
+
+        logging.root.addHandler(logging.Handler(logging.ERROR))  # its `emit` raises
+        """,
+    )
+    project.write("settings.py", 'EMAIL_BACKEND = "django.core.mail.backends.dummy.EmailBackend"\n')
+    done = run_jobs(project, "--concurrency=1")
+    assert done.stdout.startswith("charge FAILED\nadd SUCCESSFUL\n")
+    assert "--- Logging error ---" in done.stderr
+
+
 @pytest.mark.parametrize("receiver", ["functools.partial(fail)", "lambda **_: sys.exit(0)"])
 def test_a_receiver_fails(project, receiver):
     project.write("shop/tasks.py", TASKS)

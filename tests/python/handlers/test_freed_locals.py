@@ -35,9 +35,12 @@ def logged_locals(monkeypatch):
     def read_and_drop(record):
         if record.exc_info:
             found.append(names_in(record.exc_info[2]))
+        record.msg, record.args, record.exc_info = record.getMessage(), (), None
         return False
 
-    monkeypatch.setattr(logging.getLogger("pgq_sql.worker"), "filters", [read_and_drop])
+    logger, handler = logging.getLogger("pgq_sql.worker"), logging.Handler()
+    handler.addFilter(read_and_drop)
+    monkeypatch.setattr(logger, "handlers", [handler])
     yield found
     gc.enable()
 

@@ -3,8 +3,7 @@
 import asyncio
 import logging
 import threading
-import warnings
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from datetime import timedelta
 
 import pytest
@@ -70,22 +69,21 @@ def assert_outcomes(mode, client):
 @pytest.mark.parametrize("mode", PLAIN_MODES, ids=str)
 def test_jobs_keep_their_outcomes(mode, part, client, caplog, capfd):
     caplog.set_level(logging.DEBUG, "pgq_sql")
-    with broken(part):
+    # A worker does not start if only the parent has such a part.
+    in_child = mode.in_child and not part.startswith("handler")
+    if in_child:
+        mode.enqueue(client, break_logging, part)
+    with nullcontext() if in_child else broken(part):
         assert_outcomes(mode, client)
     printed = capfd.readouterr().err
     assert "--- Logging error ---" in printed
     assert REPORT in printed
-    if part.startswith("handler"):
-        (record,) = [one for one in caplog.records if one.levelno == logging.ERROR]
-        assert (record.name, record.funcName, record.queue) == ("pgq_sql.worker", "log_job", "q")
 
 
-@pytest.mark.parametrize("mode", [one for one in PLAIN_MODES if one.in_child], ids=str)
-def test_the_parent_gets_the_record_on_which_a_childs_handler_fails(mode, client, caplog, capfd):
-    mode.enqueue(client, break_logging, "handler")
-    assert_outcomes(mode, client)
-    assert REPORT in capfd.readouterr().err
-    assert caplog.text.count("dead-lettered: ValueError: card declined") == 1
+def test_a_record_names_the_code_that_has_logged(client, caplog):
+    assert_outcomes(PLAIN_MODES[0], client)
+    (record,) = [one for one in caplog.records if one.levelno == logging.ERROR]
+    assert (record.name, record.funcName, record.queue) == ("pgq_sql.worker", "log_job", "q")
 
 
 def test_the_record_of_a_timeout(client, capsys):
@@ -99,53 +97,29 @@ def test_the_record_of_a_timeout(client, capsys):
     assert REPORT in capsys.readouterr().err
 
 
-def test_the_record_of_a_failed_asyncio_callback(client, database, capsys):
-    async def handle(job):
-        asyncio.get_running_loop().call_soon(int, "x")
-        await asyncio.sleep(0)
+async def fail_in_callback(job):
+    break_logging(job, "handler")
+    asyncio.get_running_loop().call_soon(int, "x")
+    await asyncio.sleep(0.01)
 
+
+def test_the_record_of_a_failed_callback_in_a_loop_of_the_worker(client, database, capfd):
     async def main():
         async with AsyncClient(database) as own:
-            return await AsyncWorker(own, {"q": handle}).run(until_idle=True)
+            return await AsyncWorker(own, {"q": fail_in_callback}, processes=1).run(until_idle=True)
 
     client.enqueue("q")
+    assert asyncio.run(main()).acked == 1
+    assert REPORT in capfd.readouterr().err
+
+
+def test_the_report_omits_text_that_no_filter_has_masked(client, capsys):
+    client.enqueue("q", "hunter2")
     with broken("handler"):
-        assert asyncio.run(main()).acked == 1
-    assert REPORT in capsys.readouterr().err
-
-
-@pytest.mark.filterwarnings("always")
-def test_the_record_of_a_captured_warning(client, capsys):
-    client.enqueue("q")
-    worker = Worker(client, {"q": lambda _: warnings.warn("old", stacklevel=1)})
-    logging.captureWarnings(True)
-    try:
-        with broken("handler"):
-            assert worker.run(until_idle=True).acked == 1
-    finally:
-        logging.captureWarnings(False)
-    assert REPORT in capsys.readouterr().err
-
-
-def test_a_filter_that_fails_on_the_exception_gets_the_line_without_it(client, caplog):
-    def by_code(record):
-        return not record.exc_info or record.exc_info[1].code
-
-    caplog.handler.addFilter(by_code)
-    try:
-        assert_outcomes(PLAIN_MODES[0], client)
-    finally:
-        caplog.handler.removeFilter(by_code)
-    assert caplog.text.count("dead-lettered: ValueError: card declined") == 1
-
-
-def test_the_report_omits_arguments_that_no_filter_has_masked(capsys):
-    secret = "hunter2"
-    with broken("handler"):
-        logging.getLogger("pgq_sql.worker").error("password %s", secret)
+        assert Worker(client, {"q": lambda job: int(job.payload)}).run(until_idle=True).dead == 1
     printed = capsys.readouterr().err
     assert REPORT in printed
-    assert secret not in printed
+    assert "hunter2" not in printed
 
 
 def test_a_closed_stderr(client, monkeypatch, tmp_path):

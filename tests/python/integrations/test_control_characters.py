@@ -23,7 +23,8 @@ def test_every_logger(caplog):
     )
     values = (value for module in modules for value in vars(module).values())
     # isinstance would evaluate the lazy settings of Django.
-    names = {value.name for value in values if issubclass(type(value), logging.Logger)}
+    kinds = logging.Logger, logging.LoggerAdapter
+    names = {value.name for value in values if issubclass(type(value), kinds)}
     assert "pgq_sql.metrics" in names
     for name in names:
         logging.getLogger(name).error("failed: %s", ValueError(TEXT + "\n\udc80"))

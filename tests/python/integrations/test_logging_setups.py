@@ -41,7 +41,8 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
     def documents(name):
         return list(map(json.loads, lines(name)))
 
-    for name in ("file", "queue", "memory", "main"):
+    # A class of the application emits in the child, so the parent's list stays empty.
+    for name in ("file", "queue", "main", *["memory"] * ("concurrency" in options)):
         assert sum(line.endswith("in charge") for line in lines(name)) == 2, name
         for job_id, request in enumerate(REQUESTS, 1):
             prefix = "" if name == "main" else f"{request} "
@@ -67,103 +68,43 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
         assert [one for one in crumbs if one.startswith("charging")] == [f"charging {request}"]
 
 
-@pytest.fixture(scope="module", params=["INFO", "WARNING", "INFO factory"])
-def masked_logs(request, server, template, tmp_path_factory):
-    """The lines of each destination, after `masking_app` has run in a child process."""
-    folder = tmp_path_factory.mktemp("masks")
-    with server.database(template) as name:
-        finished = subprocess.run(
-            [sys.executable, "-m", "support.apps.masking_app", *request.param.split()],
-            cwd=folder,
-            env=os.environ | {"PGQ_DSN": server.dsn(name), "PYTHONPATH": str(ROOT / "tests")},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-    assert finished.returncode == 0, finished.stderr
-    (folder / "stderr").write_text(finished.stderr)
-    (folder / "arguments").write_text(request.param)
-    return {path.name: path.read_text().splitlines() for path in folder.iterdir()}
+@pytest.fixture
+def run_masking_app(client, database, tmp_path):
+    return lambda code: subprocess.run(
+        [sys.executable, "-m", "support.apps.masking_app", code],
+        cwd=tmp_path,
+        env=os.environ | {"PGQ_DSN": database, "PYTHONPATH": str(ROOT / "tests")},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
-def test_only_the_formatter_that_fails_is_reported(masked_logs):
-    assert masked_logs["stderr"].count("--- Logging error ---") == 1
-    assert masked_logs["stderr"][0] == "--- Logging error ---"
-    assert "ValueError: Formatting field not found in record: 'missing'" in masked_logs["stderr"]
-
-
-def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
-    assert [name for name, lines in masked_logs.items() if "hunter2" in str(lines).lower()] == []
+def test_masks_from_the_import_the_lifespan_and_the_task_hold(run_masking_app, tmp_path):
+    finished = run_masking_app(
+        "stream.setFormatter(logging.Formatter('new %(message)s'))\n"
+        "logging.getLogger('file').addHandler(late := logging.FileHandler('late'))\n"
+        "late.addFilter(mask_arguments)\n"
+        "logging.getLogger('file').handlers.reverse()\n"
+        "import sentry_sdk  # it adds a filter to a logger of its own"
+    )
+    assert (finished.returncode, finished.stderr) == (0, "new key=***\n" * 4)
+    assert (tmp_path / "log").read_text() == (tmp_path / "late").read_text() == "key=***\n" * 4
 
 
 @pytest.mark.parametrize(
-    ("destination", "lines"),
+    ("code", "lacking"),
     [
-        ("handler filter", ["r1 key=***", "r1 plain"]),
-        ("logger filter", ["r1 key=***", "r1 plain"]),
-        ("added to the logger", ["r1 key=***", "r1 plain"]),
-        ("added to the handler", ["None key=***", "None plain"]),
-        ("emits in the child", ["key=***", "plain"]),
-        ("formatter", ["r1 key=***", "r1 plain"]),
-        ("prefix", ["r1 [r1] key=***", "r1 [r1] plain"]),
-        ("masks msg", ["r1 key=***", "r1 plain"]),
-        ("masks msg on the logger", ["r1 key=***", "r1 plain"]),
-        ("masks msg in the parent", ["None key=***", "None plain"]),
-        ("masks msg if present", ["r1 key=***", "r1 plain"]),
-        ("masks a pattern on the logger", ["r1 key=***", "r1 plain"]),
-        ("masks a pattern in the parent", ["None key=***", "None plain"]),
-        ("keeps args on the logger", ["r1 key=***", "r1 plain"]),
-        ("then one line", ['r1 "key"\\n***', "r1 ***\\n***"]),
-        ("then upper case", ['r1 "KEY"', "***"]),
-        ("then shortened", ['r1 "key"', "**"]),
-        ("masks args", ["r1 key=***", "r1 plain"]),
-        ("json with a context", [json.dumps(["r1", one, None]) for one in ("key=***", "plain")]),
-        ("upper case", ["R1 KEY=***", "R1 PLAIN"]),
-        ("copies the message", ["r1 pass=***", "r1 plain"]),
-        ("logger filter and prefix", ["r1 [r1] key=***", "r1 [r1] plain"]),
-        ("child registers", ["r1 key=***"]),
-        ("nested", ["r1 {'keys': ['***']}"]),
-        ("thread and filter", ["r1 *** *** home"]),
-        ("upper thread and filter", ["R1 *** *** -"]),
-        ("pin and filter", ["2001-01-01 r1 *** ***"]),
-        ("secret in the context", ["r1 *** -"]),
-        ("parent samples", ["None 2", "None 4", "None 6"]),
-        ("parent drops repeats", ["None 1"]),
-        ("rejects secrets", ["r1 plain"]),
-        ("requires a context", ["r1 key=***", "r1 plain"]),
-        ("word of a secret", ["door r1 key=***"]),
-        ("late secret", ["r1 plain home", "r1 *** *** home"]),
-        ("late filter, rechecked", ["r1 plain home", "r1 *** *** home"]),
-        ("late rejection", ["r1 plain"]),
-        ("escapes", ["r1 a &amp; b"]),
-        ("both register", ["r1 *** ***"]),
-        ("extra", ["r1 ***"]),
-        ("json", [json.dumps(["r1", "café\n\tcafé", None])]),
-        ("unusual secrets", ["r1 key=***", "r1 open door with ***"]),
-        ("samples", ["r1 2", "r1 4", "r1 6"]),
-        ("signal", ["r1 first", "r1 from the signal handler"]),
+        ("logging.getLogger('new').addFilter(mask)", "filter mask of the logger new"),
+        ("file.addFilter(mask)", "filter mask of the RotatingFileHandler of the logger file"),
+        ("stream.filters = [mask_pin]", "filter mask_pin of the StreamHandler"),
+        ("stream.setFormatter(MaskingFormatter())", "formatter MaskingFormatter of the Stream"),
+        ("logging.setLogRecordFactory(make_record)", "record factory make_record"),
     ],
 )
-def test_a_record_keeps_the_childs_context_and_is_changed_once(masked_logs, destination, lines):
-    assert masked_logs[destination] == lines
-
-
-def test_a_record_factory_masks_before_the_filters_run(masked_logs):
-    has_factory = masked_logs["arguments"] == ["INFO factory"]
-    assert masked_logs["record factory"] == ["r1 key=***"] * has_factory
-    assert masked_logs["factory and tail"] == ["r1 y=***"] * has_factory
-
-
-def test_a_mask_that_the_child_did_not_expect_keeps_those_of_its_formatter(masked_logs):
-    """The parent formats such a line, without the thread's address. A factory makes a child ask."""
-    address = "home" if masked_logs["arguments"] == ["INFO factory"] else "-"
-    for name in "late filter", "late secret of a context filter":
-        assert masked_logs[name] == ["r1 plain home", f"r1 *** *** {address}"]
-    assert masked_logs["late filter, upper"][1] == "R1 *** *** -"
-    assert masked_logs["late filter, pin"][1].endswith("-01-01 r1 *** ***")
-
-
-def test_a_secret_is_masked_in_the_traceback(masked_logs):
-    assert masked_logs["traceback"][-1] == "ValueError: key=***"
-    request, _, error = json.loads(*masked_logs["json traceback"])
-    assert (request, error.splitlines()[-1]) == ("r1", "ValueError: key=***")
+def test_a_worker_does_not_start_if_a_child_lacks_a_mask(run_masking_app, tmp_path, code, lacking):
+    finished = run_masking_app(code)
+    assert finished.returncode == 1
+    assert f"a child process cannot start: it lacks the {lacking}" in finished.stderr
+    assert "Set up logging at import" in finished.stderr
+    assert "key=" not in finished.stderr + (tmp_path / "log").read_text()

@@ -8,7 +8,6 @@ import sys
 from support.postgres.servers import ROOT
 
 CONNECTION_EVENTS = "before_cursor_execute commit rollback savepoint release_savepoint"
-LIBRARY_LOGGERS = "asyncio concurrent.futures psycopg psycopg.pool psycopg.transaction py.warnings"
 ALLOWED = {
     "Alembic, without an import": {
         "listener after_parent_attach on Table",
@@ -20,7 +19,6 @@ ALLOWED = {
         "listener after_begin on Session",
         "listener after_transaction_create on Session",
         "logger pgq_sql.client: filters",
-        "logger pgq_sql.client: methods",
     },
     "enqueue": set(),
     "enqueue in a session": {
@@ -31,9 +29,7 @@ ALLOWED = {
     "a worker that has ended": {
         "fork handler of pgq_sql.worker._host._exit",
         "fork handler of pgq_sql.worker._host._signals",
-        "logger pgq_sql.worker: methods",
         *(f"logger pgq_sql.{name}: filters" for name in ("metrics", "testing", "web", "worker")),
-        *(f"logger {name}: methods" for name in LIBRARY_LOGGERS.split()),
     },
 }
 

@@ -1,7 +1,8 @@
-"""The parent emits each log record of a child once, in order, and before it settles the job."""
+"""Each log record of a child is written once, whole, in order, and before its job is settled."""
 
 import logging
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import pytest
 
 from pgq_sql import Consumer, Worker
 from support.apps import process_app as app
-from support.postgres.servers import ROOT, wait_until
+from support.postgres.servers import wait_until
 from support.worker.workers import PROGRAM_TIMEOUT, SECOND, running
 
 
@@ -34,20 +35,73 @@ def use_handler(caplog, monkeypatch):
     return use
 
 
-def test_a_filter_that_the_parent_adds_later_masks_the_next_record(client, caplog, monkeypatch):
-    def mask(record):
-        record.msg, record.args = record.getMessage().replace("ran", "***"), ()
-        return True
+APP = """
+import logging, logging.handlers, os, signal, time
+from pathlib import Path
 
-    caplog.set_level(logging.INFO)
-    worker = Worker(client, {"q": app.logs}, processes=1)
-    with running(worker):
-        client.enqueue("q")
-        wait_until(lambda: worker.report.acked == 1, PROGRAM_TIMEOUT)
-        monkeypatch.setattr(logging.getLogger("app"), "filters", [mask])
-        client.enqueue_many("q", [1, 2])
-        wait_until(lambda: worker.report.acked == 3, PROGRAM_TIMEOUT)
-    assert lines(caplog) == ["job ran", "job ***", "job ***"]
+{setup}
+log = logging.getLogger("app")
+log.setLevel(logging.INFO)
+
+def write(job):
+    Path(f"started{{job.job_id}}").touch()
+    while job.payload["together"] > len(list(Path().glob("started*"))):
+        time.sleep(0.01)
+    for n in range(100):
+        log.info("<%d %d %s>", job.job_id, n, "x" * job.payload["size"] * (n % 2))
+    if victim := job.payload.get("kill"):
+        os.kill(getattr(os, victim)(), signal.SIGKILL)
+
+HANDLERS = dict(q=write)
+"""
+ROTATING = """logging.basicConfig(
+    handlers=[logging.handlers.RotatingFileHandler("log", maxBytes=2000, backupCount=99)]
+)"""
+
+
+@pytest.fixture
+def run_command(client, database, tmp_path):
+    """A function that runs `pgq worker` with stderr on a pipe, and checks the lines of each job."""
+
+    def run(setup, *, together, size, kill=None):
+        (tmp_path / "app.py").write_text(APP.format(setup=setup))
+        payload = {"together": together, "size": size, "kill": kill}
+        client.enqueue_many("q", [payload] * together, max_attempts=1)
+        command = f"-m pgq_sql worker app:HANDLERS --until-idle --processes {together}"
+        finished = subprocess.run(
+            [sys.executable, *command.split()],
+            cwd=tmp_path,
+            env=os.environ | {"PGQ_DSN": database},
+            capture_output=True,
+            text=True,
+            pipesize=4096,
+            timeout=PROGRAM_TIMEOUT,
+            check=False,
+        )
+        assert finished.returncode == (-signal.SIGKILL if kill == "getppid" else 0)
+        text = finished.stderr + "".join(path.read_text() for path in tmp_path.glob("log*"))
+        found = re.findall(r"<(\d+) (\d+) (x*)>$", text, re.MULTILINE)
+        assert sorted((int(job), int(n), len(rest)) for job, n, rest in found) == [
+            (job + 1, n, size * (n % 2)) for job in range(together) for n in range(100)
+        ]
+
+    return run
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems may not lock a pipe")
+def test_long_lines_stay_whole_on_a_pipe(run_command):
+    run_command("", together=2, size=20_000)
+
+
+def test_a_rotating_file_of_the_import_loses_no_line(run_command, tmp_path):
+    run_command(ROTATING, together=2, size=50)
+    assert len(list(tmp_path.glob("log*"))) > 3
+
+
+@pytest.mark.parametrize("kill", ["getpid", "getppid"], ids=["child", "parent"])
+@pytest.mark.parametrize("setup", ["", ROTATING], ids=["stderr", "rotating"])
+def test_a_kill_loses_no_line(run_command, setup, kill):
+    run_command(setup, together=1, size=50, kill=kill)
 
 
 def test_the_lines_of_each_job_are_in_order_in_files_that_rotate(
@@ -74,63 +128,12 @@ def test_each_line_before_a_kill_arrives(client, caplog, count):
     assert lines(caplog) == [f"line {n}" for n in range(count)]
 
 
-def test_the_kill_of_the_parent_loses_no_warning_and_no_earlier_line(client, database, tmp_path):
-    program = """if True:
-        import logging, time
-        from pgq_sql import Client, Worker
-        from support.apps.process_app import warn_and_kill_parent
-
-        logging.basicConfig(filename="log", format="%(message)s")
-        logging.getLogger("app").setLevel(logging.INFO)
-        logging.root.handlers[0].addFilter(lambda _: time.sleep(0.05) or True)
-        Worker(Client(), {"q": warn_and_kill_parent}, processes=1).run(until_idle=True)
-    """
-    client.enqueue("q", 3)
-    finished = subprocess.run(
-        [sys.executable, "-c", program],
-        cwd=tmp_path,
-        env=os.environ | {"PGQ_DSN": database, "PYTHONPATH": str(ROOT / "tests")},
-        timeout=PROGRAM_TIMEOUT,
-        check=False,
-    )
-    assert finished.returncode == -signal.SIGKILL
-    written = (tmp_path / "log").read_text().splitlines()
-    assert written[-4:] == ["line 0", "line 1", "line 2", "last words"]
-
-
-def test_a_slow_log_handler_gets_the_last_lines_of_a_killed_child(client, caplog, use_handler):
-    use_handler(lambda _: time.sleep(0.1))
-    client.enqueue("q", 15, max_attempts=1)
-    Worker(client, {"q": app.log_and_die}, processes=1).run(until_idle=True)
-    assert len(lines(caplog)) == 15
-
-
 def test_a_line_arrives_while_its_handler_runs(client, caplog):
     caplog.set_level(logging.INFO)
     job_id = client.enqueue("q", 1).job_id
     with running(Worker(client, {"q": app.log_and_hang}, processes=1)):
         wait_until(lambda: lines(caplog) == ["line 0"], PROGRAM_TIMEOUT)
         client.cancel(job_id)
-
-
-@pytest.mark.parametrize(
-    ("level", "least", "most"), [(logging.INFO, 3, 40), (logging.WARNING, 0, 0)]
-)
-def test_a_child_runs_only_a_little_ahead_of_a_log_handler(
-    client, use_handler, tmp_path, level, least, most
-):
-    file, leads = tmp_path / "marks", []
-
-    def emit(_record):
-        if not leads:
-            wait_until(lambda: file.stat().st_size >= least, PROGRAM_TIMEOUT)
-        leads.append(file.stat().st_size - len(leads))
-
-    use_handler(emit)
-    client.enqueue("q", {"file": str(file), "lines": 300, "level": level})
-    Worker(client, {"q": app.log_and_mark}, processes=1).run(until_idle=True)
-    assert len(leads) == 300
-    assert least <= max(leads) <= most
 
 
 def test_a_log_handler_that_hangs_does_not_keep_a_timeout_from_freeing_the_slot(

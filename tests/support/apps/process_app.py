@@ -63,23 +63,9 @@ def log_and_die(job):
     sigkill(job)
 
 
-def warn_and_kill_parent(job):
-    log_lines(job)
-    logging.getLogger("app").warning("last words")
-    os.kill(os.getppid(), signal.SIGKILL)
-
-
 def log_and_hang(job):
     log_lines(job)
     time.sleep(600)
-
-
-def log_and_mark(job):
-    """Add a byte to the payload's file after each line."""
-    with open(job.payload["file"], "ab", buffering=0) as file:
-        for _ in range(job.payload["lines"]):
-            logging.getLogger("app").log(job.payload["level"], "x" * 1000)
-            file.write(b".")
 
 
 def log_levels(job):

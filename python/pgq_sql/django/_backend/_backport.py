@@ -6,7 +6,6 @@ connects to one of its signals, or catches one of its exceptions, already has.
 
 from __future__ import annotations
 
-import logging
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
@@ -28,40 +27,32 @@ _EXCEPTIONS = {
 }
 """The package's name for each exception of `django.tasks`."""
 
-# Django's receivers log to the first two, and `send_robust` logs a receiver's exception to the
-# third. By default, those records cause a mail to ADMINS, which can fail.
-for _name in ("django.tasks", "django_tasks", "django.dispatch"):
-    safe_logger(_name)
-
 
 def send(name: str, sender: type, result: object, *, robust: bool = False) -> None:
     """Send Django's signal, and call the receivers that only the package's signal has.
 
     If `robust` is true, a receiver's exception is logged instead of raised.
     """
-
-    def send_to_all(signal: Any) -> None:
-        # `send_robust` itself fails if the receiver that has raised has no `__qualname__`.
-        with _logging_errors(name, "a receiver") if robust else nullcontext():
-            (signal.send_robust if robust else signal.send)(sender, task_result=result)
-
     signal = getattr(signals, name)
-    send_to_all(signal)
     other = getattr(sys.modules.get("django_tasks.signals"), name, signal)
-    if other is signal:
-        return
-    if not hasattr(signal, "_live_receivers"):
-        send_to_all(other)
-        return
-    called = [one for kind in signal._live_receivers(sender) for one in kind]
-    plain, coroutines = other._live_receivers(sender)
-    for receiver in (*plain, *coroutines):
-        # The package's own receivers would repeat the log records of Django's.
-        if receiver in called or getattr(receiver, "__module__", "") == "django_tasks.signals":
+    called: list[object] = []
+    for one in dict.fromkeys([signal, other]):
+        if not hasattr(one, "_live_receivers"):
+            with _logging_errors(name, "a receiver") if robust else nullcontext():
+                (one.send_robust if robust else one.send)(sender, task_result=result)
             continue
-        call = async_to_sync(receiver) if receiver in coroutines else receiver
-        with _logging_errors(name, receiver) if robust else nullcontext():
-            call(signal=other, sender=sender, task_result=result)
+        # `send_robust` would skip the other receivers if a log handler raises, as a failed mail to
+        # ADMINS does.
+        plain, coroutines = one._live_receivers(sender)
+        for receiver in (*plain, *coroutines):
+            # The package's own receivers would repeat the log records of Django's.
+            is_packages = getattr(receiver, "__module__", "") == "django_tasks.signals"
+            if one is not signal and (receiver in called or is_packages):
+                continue
+            called.append(receiver)
+            call = async_to_sync(receiver) if receiver in coroutines else receiver
+            with _logging_errors(name, receiver) if robust else nullcontext():
+                call(signal=one, sender=sender, task_result=result)
 
 
 @contextmanager
@@ -69,7 +60,7 @@ def _logging_errors(name: str, receiver: object) -> Iterator[None]:
     try:
         yield
     except (Exception, SystemExit):
-        logging.getLogger("django.dispatch").exception("%s failed for %s", receiver, name)
+        safe_logger("django.dispatch").exception("%s failed for %s", receiver, name)
 
 
 @contextmanager

@@ -18,7 +18,7 @@ _NAMED = 100
 """The number of jobs that a record names for each outcome."""
 
 log = safe_logger("pgq_sql.web.actions")
-log.addFilter(escape_message)
+log.logger.addFilter(escape_message)
 
 
 def user_name(request: Request) -> str | None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -11,6 +10,7 @@ from typing import TypeVar
 from psycopg.errors import LockNotAvailable
 
 from ..._db._conninfo import Connection
+from ..._loggers import SafeLogger
 from ...client import Client
 from ...client._internal import database_of, read_committed
 from ...errors import translated
@@ -31,7 +31,7 @@ class DatabaseAccess:
     """The worker's client, the timeout of its calls, and what it knows about the database."""
 
     def __init__(
-        self, client: Client, call_timeout: CallTimeout, timings: Timings, log: logging.Logger = log
+        self, client: Client, call_timeout: CallTimeout, timings: Timings, log: SafeLogger = log
     ) -> None:
         self.client, self.database = client, database_of(client)
         self.call_timeout, self.watchdog = call_timeout, call_timeout.watchdog

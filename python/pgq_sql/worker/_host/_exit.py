@@ -14,7 +14,9 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from typing import Any
 
+from ..._loggers import reporting_errors
 from .._runtime._log import log
 
 MIN_WAIT = 1.0
@@ -108,6 +110,7 @@ def event_loop(
     """Like `asyncio.Runner`, but wait for the remaining tasks only until a finite `deadline()`."""
     runner = asyncio.Runner(loop_factory=factory)
     loop = runner.get_loop()
+    loop.set_exception_handler(_log_loop_error)
     try:
         yield runner
     finally:
@@ -118,3 +121,8 @@ def event_loop(
             runner.close()
         except RuntimeError:  # the loop has stopped before the tasks
             log.warning("exiting with tasks that did not end when they were cancelled")
+
+
+def _log_loop_error(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    with reporting_errors("asyncio"):  # the exception of a log handler would end the loop
+        loop.default_exception_handler(context)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import threading
 import time
@@ -16,6 +15,7 @@ from typing import Any, NamedTuple, Protocol
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
 from ..._db._statements import JsonText
+from ..._loggers import SafeLogger
 from ...errors import Closed, LeaseLost
 from ...models import Job
 from .._runtime._call_timeout import CallTimeout
@@ -204,7 +204,7 @@ class WorkerContext(NamedTuple):
     """A Client for a RunningJob, and an AsyncClient for an AsyncRunningJob."""
     call_timeout: CallTimeout
     progress: ProgressSink
-    log: logging.Logger = log
+    log: SafeLogger = log
     shutdown: Shutdown = Shutdown()
     setup: str = ""
     """A statement, with its semicolon, that begins the transactions of a job, batch or step."""

@@ -18,7 +18,6 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
-from ..._loggers import is_logging_frame
 from .._runtime._log import log_job
 from ._held_job import HeldJob, current_work
 from ._traceback import INSTALLED, MAX_FRAMES, STANDARD
@@ -113,7 +112,7 @@ def describe_stack(stack: Sequence[Frame]) -> str:
 
 def is_ours(frame: Frame) -> bool:
     """Return whether the frame runs code of this package."""
-    return frame.file.startswith(_PACKAGE_FOLDER) or is_logging_frame(frame.file, frame.line)
+    return frame.file.startswith(_PACKAGE_FOLDER)
 
 
 def _stack_of(frames: Iterable[FrameType]) -> list[Frame]:

@@ -36,10 +36,7 @@ class Channel:
 
     def send(self, *message: object) -> None:
         """Send a message. Only one thread at a time may call this."""
-        self.send_pickled(pickle.dumps(message))
-
-    def send_pickled(self, data: bytes) -> None:
-        """Like `send`, for a tuple that is already pickled."""
+        data = pickle.dumps(message)
         self._socket.sendall(_LENGTH.pack(len(data)) + data)
 
     def receive(self, timeout: float | None = None) -> Any:

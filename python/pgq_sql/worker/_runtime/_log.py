@@ -6,7 +6,7 @@ import logging
 from types import TracebackType
 from typing import TypeAlias
 
-from ..._loggers import safe_logger
+from ..._loggers import SafeLogger, safe_logger
 from ..._text._controls import escape_message, escaped
 from ..._text._task_names import shown_task
 from ...models import Job
@@ -31,13 +31,6 @@ for _name in ("metrics", "testing", "web", "worker"):
     logging.getLogger(f"pgq_sql.{_name}").addFilter(escape_controls)
 
 
-def protect_library_loggers() -> None:
-    """Keep a log handler from raising inside the libraries that a worker runs on."""
-    psycopg = "psycopg", "psycopg.pool", "psycopg.transaction"
-    for name in (*psycopg, "asyncio", "concurrent.futures", "py.warnings"):
-        safe_logger(name)
-
-
 def enable_loggers() -> None:
     """Undo `dictConfig` and `fileConfig`, which by default disable all existing loggers."""
     for name, logger in logging.root.manager.loggerDict.copy().items():
@@ -50,7 +43,7 @@ def log_job(
     job: Job,
     message: str,
     *values: object,
-    logger: logging.Logger = log,
+    logger: SafeLogger = log,
     exc_info: ExcInfo | None = None,
     exc_text: str | None = None,
 ) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import random
 import threading
 import time
@@ -10,6 +9,7 @@ from typing import NamedTuple
 
 import psycopg
 
+from ..._loggers import SafeLogger
 from ...errors import NotAllowed, PgqError, VersionMismatch
 from ._timings import TIMINGS, Timings
 from ._watchdog import Watchdog
@@ -77,7 +77,7 @@ class Outage:
 
     def __init__(
         self,
-        log: logging.Logger,
+        log: SafeLogger,
         watchdog: Watchdog | None = None,
         timings: Timings = TIMINGS,
         capability: str = "worker",
