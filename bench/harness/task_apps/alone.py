@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
 from bench.harness.task_apps import orders
-from pgq_sql.cli._operations.logs import FORMAT
+from pgq_sql.worker._host._log_setup import FORMAT
 
 THREADS = 8
 
