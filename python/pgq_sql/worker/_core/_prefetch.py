@@ -11,10 +11,10 @@ from contextlib import suppress
 from .._runners._call import HandlerCall
 from ._messages import PREFETCH_BYTES
 
-PREFETCH_SECONDS = 0.05
+PREFETCH_SECONDS = 0.1
 """Seconds of work to claim ahead of the handlers."""
-SMOOTHING_SECONDS = 0.2
-"""The time constant of the moving averages."""
+SMOOTHING_SECONDS = 0.04
+"""The time constant of the moving averages. A burst runs with small claims for about this long."""
 
 
 class Prefetch:

@@ -27,7 +27,7 @@ class Timings:
     """The time between the claims that follow notifications of delayed or dependent jobs."""
     max_prefetch_wait: float = 0.5
     """The time after which the worker releases a job that has not started."""
-    settle_interval: float = 0.025
+    settle_interval: float = 0.05
     """The time for which the settlements of child processes collect while prefetched jobs wait.
     A call costs the server far more than one further job in it."""
     cancel_grace: float = 1.0
