@@ -34,13 +34,14 @@ from bench.harness.task_queues import (
     available,
 )
 
+FLAGS = "--processes 4"
 CHILDREN = replace(DEFAULT, name="pgq_sql with 4 processes")
 ALONE = "the task alone in eight threads"
 PEERS = [CELERY, DRAMATIQ, PROCRASTINATE]
 # At the level INFO, Celery and procrastinate would add their own lines to each job.
 COMMANDS = {
     DEFAULT: "pgq_sql worker {app}:tasks",
-    CHILDREN: "pgq_sql worker {app}:tasks --processes 4",
+    CHILDREN: "pgq_sql worker {app}:tasks " + FLAGS,
     CELERY: "celery --app {app} worker --pool prefork --concurrency 4 --loglevel warning"
     " --without-gossip --without-mingle --without-heartbeat",
     DRAMATIQ: "dramatiq {app} --processes 4",
