@@ -33,8 +33,8 @@ def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, objec
     The keywords for which the function has no argument are added to its `options`. Arguments that
     the statement would omit are left out.
 
-    Only the methods that have such keywords use this function, so that their signatures are their
-    only lists of options. Other methods pass their arguments by name.
+    The methods that have such keywords or many arguments use this function, so that their
+    signatures are their only lists of arguments.
     """
     names, always = FUNCTIONS[function].arguments, sent_as_null(function)
     arguments, keywords = {}, {}

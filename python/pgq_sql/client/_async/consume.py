@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import plain_options
+from ..._db._job_options import sql_arguments
 from ...errors import UnknownOption
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll, RetryState
 from ...words import Acked, Dead, Released, Retried, Saved
@@ -94,25 +94,7 @@ class Consuming(BaseClient):
         if options and "next_claim" in options:
             raise UnknownOption("next_claim needs SQL", hint="Call claim_delay_ms instead.")
         rows = await self._rows(
-            conn,
-            "settle_and_claim",
-            queues=queues,
-            worker=worker,
-            n=n,
-            job_ids=job_ids,
-            tokens=tokens,
-            actions=actions,
-            results=results,
-            errors=errors,
-            error_details=error_details,
-            delays=delays,
-            keep_dones=keep_dones,
-            resent=resent,
-            limits=limits,
-            by_group=by_group,
-            max_bytes=max_bytes,
-            visibility_timeout=visibility_timeout,
-            options=plain_options(options),
+            conn, "settle_and_claim", **sql_arguments("settle_and_claim", locals())
         )
         settled = [Outcome(row[1], row[2], row[0]) for row in rows if row[0] != "claimed"]
         return settled, [Job(*row[2:]) for row in rows[len(settled) :]]
@@ -327,14 +309,7 @@ class Consuming(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> list[Extension]:
         """Apply `heartbeat` to several jobs and return an outcome for each."""
-        rows = await self._rows(
-            conn,
-            "heartbeat_many",
-            job_ids=job_ids,
-            tokens=tokens,
-            extends=extends,
-            progresses=progresses,
-        )
+        rows = await self._rows(conn, "heartbeat_many", **sql_arguments("heartbeat_many", locals()))
         return [Extension(*row) for row in rows]
 
     async def require_lease(self, job_id: int, token: int, *, conn: AsyncJoinable) -> None:
@@ -378,13 +353,7 @@ class Consuming(BaseClient):
         With `error`, a new retry is added to the job's errors, and the job counts as retrying.
         """
         outcome: Saved = await self._value(
-            conn,
-            "save_retry_state",
-            job_id=job_id,
-            token=token,
-            retries=retries,
-            state=state,
-            error=error,
+            conn, "save_retry_state", **sql_arguments("save_retry_state", locals())
         )
         return outcome
 

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._job_options import sql_arguments
 from ..._db._statements import ADAPTERS
 from ...models import BlockedGroup, GroupBacklog, GroupSettings
 from .base import BaseClient
@@ -62,13 +63,7 @@ class ControllingGroups(BaseClient):
         exempts the group from `group_limit` or `rate_limit`.
         """
         changed: bool = await self._value(
-            conn,
-            "set_group_limits",
-            queue=queue,
-            group_key=group_key,
-            group_limit=group_limit,
-            rate_limit=rate_limit,
-            rate_interval=rate_interval,
+            conn, "set_group_limits", **sql_arguments("set_group_limits", locals())
         )
         return changed
 

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import plain_options
+from ..._db._job_options import sql_arguments
 from ...models import (
     AnyWait,
     ChildrenWait,
@@ -54,20 +54,8 @@ class Stepping(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> FailedStep:
         """Record a failed attempt of a claimed job's step."""
-        return FailedStep(
-            *await self._row(
-                conn,
-                "fail_step",
-                job_id=job_id,
-                token=token,
-                name=name,
-                max_attempts=max_attempts,
-                exception_name=exception_name,
-                message=message,
-                data=data,
-                error=error,
-            )
-        )
+        row = await self._row(conn, "fail_step", **sql_arguments("fail_step", locals()))
+        return FailedStep(*row)
 
     async def begin_step(
         self, job_id: int, token: int, *, conn: AsyncJoinable | None = None
@@ -130,17 +118,7 @@ class Stepping(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals."""
-        row = await self._row(
-            conn,
-            "wait_for_any",
-            job_id=job_id,
-            token=token,
-            name=name,
-            signals=signals,
-            timeout=timeout,
-            until=until,
-            options=plain_options(options),
-        )
+        row = await self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
         return AnyWait(*row)
 
     async def wait_for_children(
@@ -204,12 +182,7 @@ class Stepping(BaseClient):
     ) -> SentSignal:
         """Send a signal to the job that has this external id."""
         row = await self._row(
-            conn,
-            "signal_by_external_id",
-            queue=queue,
-            external_id=external_id,
-            name=name,
-            value=value,
+            conn, "signal_by_external_id", **sql_arguments("signal_by_external_id", locals())
         )
         return SentSignal(*row)
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import plain_options
+from ..._db._job_options import sql_arguments
 from ...models import CrashingJob, QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
@@ -86,21 +86,6 @@ class Monitoring(BaseClient):
         `Worker` and `AsyncWorker` do this by themselves.
         """
         recorded: bool = self._value(
-            conn,
-            "report_worker",
-            worker=worker,
-            queues=queues,
-            instance=instance,
-            seq=seq,
-            host=host,
-            pid=pid,
-            version=version,
-            concurrency=concurrency,
-            running=running,
-            counts=counts,
-            problem=problem,
-            stopped=stopped,
-            every=every,
-            options=plain_options(options),
+            conn, "report_worker", **sql_arguments("report_worker", locals())
         )
         return recorded

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import plain_options
+from ..._db._job_options import sql_arguments
 from ...models import (
     AnyWait,
     ChildrenWait,
@@ -54,20 +54,8 @@ class Stepping(BaseClient):
         conn: Joinable | None = None,
     ) -> FailedStep:
         """Record a failed attempt of a claimed job's step."""
-        return FailedStep(
-            *self._row(
-                conn,
-                "fail_step",
-                job_id=job_id,
-                token=token,
-                name=name,
-                max_attempts=max_attempts,
-                exception_name=exception_name,
-                message=message,
-                data=data,
-                error=error,
-            )
-        )
+        row = self._row(conn, "fail_step", **sql_arguments("fail_step", locals()))
+        return FailedStep(*row)
 
     def begin_step(self, job_id: int, token: int, *, conn: Joinable | None = None) -> Begun:
         """Record that a job goes on after a step's final failure."""
@@ -124,17 +112,7 @@ class Stepping(BaseClient):
         conn: Joinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals."""
-        row = self._row(
-            conn,
-            "wait_for_any",
-            job_id=job_id,
-            token=token,
-            name=name,
-            signals=signals,
-            timeout=timeout,
-            until=until,
-            options=plain_options(options),
-        )
+        row = self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
         return AnyWait(*row)
 
     def wait_for_children(
@@ -196,12 +174,7 @@ class Stepping(BaseClient):
     ) -> SentSignal:
         """Send a signal to the job that has this external id."""
         row = self._row(
-            conn,
-            "signal_by_external_id",
-            queue=queue,
-            external_id=external_id,
-            name=name,
-            value=value,
+            conn, "signal_by_external_id", **sql_arguments("signal_by_external_id", locals())
         )
         return SentSignal(*row)
 
