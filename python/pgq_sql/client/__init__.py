@@ -5,22 +5,7 @@ from __future__ import annotations
 from . import _async, _sync
 
 
-class Client(
-    _sync.Producing,
-    _sync.Forwarding,
-    _sync.ReadingResults,
-    _sync.Scheduling,
-    _sync.Consuming,
-    _sync.Stepping,
-    _sync.Controlling,
-    _sync.ControllingGroups,
-    _sync.Transferring,
-    _sync.Filtering,
-    _sync.Inspecting,
-    _sync.Monitoring,
-    _sync.InspectingFailures,
-    _sync.FindingShards,
-):
+class Client(_sync.Methods):
     """Calls the queue's functions in PostgreSQL.
 
     `conninfo` is a connection string or a `psycopg_pool.ConnectionPool`. If it is None, the client
@@ -49,22 +34,7 @@ class Client(
     """
 
 
-class AsyncClient(
-    _async.Producing,
-    _async.Forwarding,
-    _async.ReadingResults,
-    _async.Scheduling,
-    _async.Consuming,
-    _async.Stepping,
-    _async.Controlling,
-    _async.ControllingGroups,
-    _async.Transferring,
-    _async.Filtering,
-    _async.Inspecting,
-    _async.Monitoring,
-    _async.InspectingFailures,
-    _async.FindingShards,
-):
+class AsyncClient(_async.Methods):
     """The asyncio version of `Client`, with the same methods and results.
 
     A pool must be a `psycopg_pool.AsyncConnectionPool`. `conn=` accepts a psycopg AsyncConnection

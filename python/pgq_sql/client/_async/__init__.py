@@ -15,19 +15,21 @@ from .shards import FindingShards
 from .steps import Stepping
 from .transfer import Transferring
 
-__all__ = [
-    "Consuming",
-    "Controlling",
-    "ControllingGroups",
-    "Filtering",
-    "FindingShards",
-    "Forwarding",
-    "Inspecting",
-    "InspectingFailures",
-    "Monitoring",
-    "Producing",
-    "ReadingResults",
-    "Scheduling",
-    "Stepping",
-    "Transferring",
-]
+
+class Methods(
+    Producing,
+    Forwarding,
+    ReadingResults,
+    Scheduling,
+    Consuming,
+    Stepping,
+    Controlling,
+    ControllingGroups,
+    Transferring,
+    Filtering,
+    Inspecting,
+    Monitoring,
+    InspectingFailures,
+    FindingShards,
+):
+    """All groups of methods."""
