@@ -4,6 +4,8 @@ This module is not public. Its `Database` runs statements, lends connections and
 other connections or another codec.
 """
 
+# ruff: noqa: F401
+
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
@@ -20,28 +22,6 @@ from ._sync.connector import Guard
 from ._sync.database import Database, Row
 from ._sync.isolation import keeps_snapshot, read_committed
 from ._waiting import current_hook, default_wait_hooks, wait_hook
-
-__all__ = [
-    "AsyncDatabase",
-    "Database",
-    "Row",
-    "async_keeps_snapshot",
-    "autocommitting",
-    "blocking_client",
-    "change_batch",
-    "current_hook",
-    "database_of",
-    "default_wait_hooks",
-    "for_handlers",
-    "for_worker",
-    "joining",
-    "keeps_snapshot",
-    "read_committed",
-    "running_loop",
-    "running_on",
-    "wait_hook",
-    "with_database",
-]
 
 C = TypeVar("C", bound=Client | AsyncClient)
 

@@ -4,6 +4,8 @@ A drain takes a job from `InlineClaims.claim`, passes it to `execute` in a copy 
 and gives the settlement to `InlineClaims.settle`.
 """
 
+# ruff: noqa: F401
+
 from .._job._consumers import first_matches, is_pattern
 from .._job._execute import async_execute, execute
 from .._job._held_job import BegunWait, HeldJob
@@ -12,18 +14,3 @@ from .._job._settlements import Settlement
 from .._runners._context import StartContext, current_call
 from .._runners._loops import containing_exits
 from ._claims import InlineClaims
-
-__all__ = [
-    "BegunWait",
-    "HeldJob",
-    "InlineClaims",
-    "Settlement",
-    "StartContext",
-    "async_execute",
-    "consists_of",
-    "containing_exits",
-    "current_call",
-    "execute",
-    "first_matches",
-    "is_pattern",
-]
