@@ -18,13 +18,21 @@ from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
 from .._runtime._outage import Outage
 from .._runtime._timings import Timings
-from ._features import Features
 from ._session import OwnSession, Session
 
 T = TypeVar("T")
 
 MIN_LOCK_TIMEOUT = 0.002
 """Seconds to wait for a lock while halving a batch to find its locked jobs."""
+
+# Calling a function to find out would write an error to the server's log.
+_CALLABLE = """\
+select name from (
+  select p.proname::text as name
+  from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
+  where n.nspname = %(schema)s::text and p.proname in ('declare_schedules', 'get_result')
+    and pg_catalog.has_function_privilege(p.oid, 'execute')
+) callable"""
 
 
 class DatabaseAccess:
@@ -38,7 +46,12 @@ class DatabaseAccess:
         self.timings, self.log = timings, log
         self.outage = Outage(log, self.watchdog, timings)
         self._long_timeout = CallTimeout(self.watchdog, timings.long_call_timeout)
-        self.features = Features(client.schema)
+        self.may_call: set[str] = set()
+        """The functions that a worker can do without, and that its role may call."""
+
+    def read_privileges(self, session: Session) -> None:
+        """Update `may_call`. Each report does this, so a worker notices a new grant."""
+        self.may_call = {name for (name,) in session.select(_CALLABLE, schema=self.client.schema)}
 
     @contextmanager
     def session(self, timeout: float = math.inf) -> Iterator[Session]:

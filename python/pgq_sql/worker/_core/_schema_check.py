@@ -8,7 +8,7 @@ from ._access import DatabaseAccess
 
 
 def check_schema(access: DatabaseAccess) -> None:
-    """Read the features, and raise VersionMismatch unless the schema fits this package."""
+    """Read the privileges, and raise VersionMismatch unless the schema fits this package."""
     with access.session() as session:
         if session.select(IS_ROUTER, marker=access.database.router_marker) == [(True,)]:
             raise InvalidState(
@@ -17,4 +17,4 @@ def check_schema(access: DatabaseAccess) -> None:
                 " The source of an outbox forwarder is the application's database.",
             )
         access.client.check(conn=session.conn)
-        access.features.refresh(session)
+        access.read_privileges(session)

@@ -6,7 +6,6 @@ import logging
 from collections.abc import Sequence
 
 from .._core._access import DatabaseAccess
-from .._core._features import Feature
 from .._job._held_job import HeldJob
 from .._runtime._log import log, log_job
 from .._runtime._outage import one_line
@@ -26,7 +25,7 @@ def log_expired(access: DatabaseAccess, jobs: Sequence[HeldJob]) -> None:
 
     That answer is the same after a cancel, and a claim does not return the job's deadline.
     """
-    if Feature.RESULTS not in access.features:
+    if "get_result" not in access.may_call:
         return  # the role lacks the capability observer
     try:
         with access.session() as session:
