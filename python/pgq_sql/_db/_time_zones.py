@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from datetime import UTC
-from difflib import get_close_matches
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from ..errors import InvalidArgument
@@ -36,12 +35,9 @@ def check_zone(name: str) -> None:
         ZoneInfo(name)
         return
     # PostgreSQL ignores the letter case. Without a database, as on Windows, only it can decide.
-    known = {one.lower(): one for one in available_timezones()}
+    known = {one.lower() for one in available_timezones()}
     if known and name.lower() not in known:
-        nearest = [
-            f'Did you mean "{known[one]}"? ' for one in get_close_matches(name.lower(), known, 1)
-        ]
         raise InvalidArgument(
             f"no such time zone: {name!r}",
-            hint=f"{''.join(nearest)}If the name is correct, install or upgrade tzdata.",
+            hint="If the name is correct, install or upgrade tzdata.",
         )

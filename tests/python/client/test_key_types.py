@@ -95,12 +95,6 @@ def test_an_unknown_zone_is_rejected_at_the_declaration(tasks, task, zone):
         tasks.schedule(task.prepare(), cron="@daily", timezone=zone)
 
 
-def test_a_misspelt_zone_gets_a_suggestion():
-    with pytest.raises(InvalidArgument) as caught:
-        Schedule("s", "q", cron="@daily", timezone="Europe/Berlim")
-    assert 'Did you mean "Europe/Berlin"?' in caught.value.hint
-
-
 def test_an_offset_is_no_zone():
     with pytest.raises(TypeError, match="timezone must be str or ZoneInfo, not timezone"):
         Schedule("s", "q", cron="@daily", timezone=timezone(timedelta(hours=1)))
