@@ -11,8 +11,10 @@ from contextlib import suppress
 from .._runners._call import HandlerCall
 from ._messages import PREFETCH_BYTES
 
-PREFETCH_SECONDS = 0.1
-"""Seconds of work to claim ahead of the handlers."""
+PREFETCH_SECONDS = 0.05
+"""Seconds of work to claim ahead of the handlers. A handler's crash expires these jobs' leases."""
+CHILDREN_PREFETCH_SECONDS = 0.2
+"""The same for child processes, whose crashes spare these jobs, and whose load delays a claim."""
 SMOOTHING_SECONDS = 0.04
 """The time constant of the moving averages. A burst runs with small claims for about this long."""
 
@@ -20,8 +22,9 @@ SMOOTHING_SECONDS = 0.04
 class Prefetch:
     """The waiting calls, in claim order. Runners call `take`, and the dispatcher calls the rest."""
 
-    def __init__(self, limit: int) -> None:
+    def __init__(self, limit: int, *, has_children: bool) -> None:
         self._limit = limit
+        self._seconds = CHILDREN_PREFETCH_SECONDS if has_children else PREFETCH_SECONDS
         self._waiting: deque[tuple[float, HandlerCall]] = deque()
         self.finished = 0
         """The number of handler calls that have finished since `measure` was called."""
@@ -93,5 +96,5 @@ class Prefetch:
         ahead = 0.0
         if self._paused_until <= self._measured_at:
             by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
-            ahead = min(self._limit, self._rate * PREFETCH_SECONDS, by_size)
+            ahead = min(self._limit, self._rate * self._seconds, by_size)
         return int(min(idle_slots + int(ahead), self.room))
