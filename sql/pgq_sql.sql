@@ -21801,7 +21801,7 @@ Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
     stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
     case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
-    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
+    letter. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -22034,22 +22034,22 @@ Arguments:
   delays: How long from now each job is due.
   run_ats: When each job is due, if it has no delay.
   headers: The headers of each job.
-  max_attempts: How many times each job may run.
-  visibility_timeout: The length of the leases.
-  expires_in: How long after its run time each job expires.
-  retry_backoff: `fixed`, `linear` or `exponential`.
-  retry_factor: The multiplier of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay.
-  retry_jitter: The range of a random factor for each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_keys: The group key of each job.
   dedup_keys: The dedup key of each job.
-  dedup_mode: `ignore`, `replace` or `debounce`.
-  dedup_for: How long the dedup keys are held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
-  parent_id: The parent of all the jobs.
-  depends_on: The jobs that must finish before any of these runs.
-  on_dead: `run`, `cancel` or `hold`.
+  dedup_mode: As in `enqueue`.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
+  parent_id: As in `enqueue`.
+  depends_on: As in `enqueue`.
+  on_dead: As in `enqueue`.
   options: The options of `enqueue` except `external_id`, and the key below.
 
 Options:
@@ -23267,7 +23267,7 @@ Above READ COMMITTED, the call fails if another session has renewed the lease si
 took its snapshot. Choose a `visibility_timeout` that needs no `heartbeat` during the transaction.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
     in history or has a parent.
@@ -23310,7 +23310,7 @@ Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
 Returns the outcome as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
     deletes the job without history, and null uses that setting.
@@ -23510,7 +23510,7 @@ Returns the number of these leases that are valid, and ignores the others. The c
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 
@@ -23556,7 +23556,7 @@ the job has no children or has ended. The rows remain while the parent is dead, 
 `on_dead` has cancelled it.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -23599,7 +23599,7 @@ A dead letter has priority 0 and the settings of the dead-letter queue. Its payl
 settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null means `failed`.
 
@@ -23759,7 +23759,7 @@ Renews a lease, and optionally records the job's progress.
 `lease_until` is null unless the lease was extended, and `observed_at` is the database time.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
     the job's visibility timeout. The lease ends at most `max_run_time` after the claim.
@@ -23919,7 +23919,7 @@ Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` a
 that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   delay: How long from now the job is due. Null means at once.
 
@@ -24100,7 +24100,7 @@ has dead-lettered, because it was one crash short of `max_crashes`. The call can
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 
@@ -24165,7 +24165,7 @@ the ack, call this function, write, and then call `ack`. The lease can still exp
 so check its outcome.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer
@@ -24244,7 +24244,7 @@ its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   known: How many children had ended before the run, as the column `children` says.
   seen: The children whose end the run has seen itself.
@@ -24291,7 +24291,7 @@ with the reason `max attempts exceeded`, and the function returns `dead`. A job 
 (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
     error.
@@ -24491,7 +24491,7 @@ A redrive, a restore or a replacement deletes the values, and a dead letter does
 Returns `saved`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   retries: The number of retries, including the one that follows this run.
   state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
@@ -26754,14 +26754,14 @@ Arguments:
   overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
     `allow`.
   priority: -32768 to 32767. Higher runs first. Null means 0.
-  max_attempts: The maximum number of attempts, including the first.
-  visibility_timeout: The duration of a lease.
-  expires_in: How long after its run time an unfinished job expires.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_key: The group of each job, 1 to 1000 bytes. Null means none.
   dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
   headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
@@ -27186,16 +27186,16 @@ Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
     `_ - : /`.
   payload: Any JSON value that fits the `max_payload` of every matching queue.
-  priority: From -32768 to 32767. Higher runs first.
-  delay: How long from now the jobs are due. It takes precedence over `run_at`.
-  run_at: When the jobs are due. Null or a past time means now.
+  priority: As in `enqueue`.
+  delay: As in `enqueue`.
+  run_at: As in `enqueue`.
   group_key: The group of the jobs. A queue with a policy ignores it.
   headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
   dedup_key: Identifies duplicates, separately in each queue.
   dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
     next two.
-  dedup_for: How long the dedup key is held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
   strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
   options: The options of `enqueue`.
@@ -27880,7 +27880,7 @@ Commit the call before the new step has any effect. A job without such a failure
 Returns `begun`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.
@@ -27971,7 +27971,7 @@ the job is gone. Otherwise it is null or one of these:
 not live or has expired.
 
 Arguments:
-  job_id: The job to which the signal was sent.
+  job_id: The id of the job.
   name: The name of the signal, 1 to 200 bytes.
 
 Errors: 22023.
@@ -28117,7 +28117,7 @@ Returns the number of the step's failed `attempts`, and an outcome:
 A step counts one failure for each claim, so the call is safe to repeat.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes.
   max_attempts: How many times the step may fail. With 1, this failure is final.
@@ -28429,7 +28429,7 @@ it in every attempt can retry for ever.
 Returns `restarted`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.
@@ -28509,7 +28509,7 @@ A job has at most 1000 steps and waits, with 16 MiB in all. They are deleted wit
 history. Dead letters, exports and moves keep them.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
@@ -28721,7 +28721,7 @@ if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `rest
 and waits again.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   timeout: How long from now the wait times out. Null means no deadline.
@@ -28797,7 +28797,7 @@ the wait. Of several stored signals the earliest wins, and the others stay avail
 A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
@@ -28916,7 +28916,7 @@ The number is saved as a step, so every later call with this name returns the sa
 has added further children.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
 
@@ -31181,26 +31181,26 @@ current settings.
 
 Arguments:
   queue: The name of the queue.
-  max_attempts: The maximum number of attempts of a job, including the first.
-  visibility_timeout: The duration of a lease.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
-  expires_in: How long after its run time an unfinished job expires.
-  keep_done: How long done and cancelled jobs are kept.
-  keep_dead: How long dead jobs are kept.
+  max_attempts: As in `create_queue`.
+  visibility_timeout: As in `create_queue`.
+  retry_backoff: As in `create_queue`.
+  retry_factor: As in `create_queue`.
+  retry_delay: As in `create_queue`.
+  retry_max_delay: As in `create_queue`.
+  retry_jitter: As in `create_queue`.
+  expires_in: As in `create_queue`.
+  keep_done: As in `create_queue`.
+  keep_dead: As in `create_queue`.
   dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
     to this queue.
-  policy: The limit on jobs per dedup key.
-  max_running: The maximum number of running jobs.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`.
-  rate_interval: The window of `rate_limit`.
-  group_limit: The maximum number of running jobs per group.
-  dead_group: What a dead job does to its group: `skip` or `block`.
-  notify: Whether idle consumers are notified of new jobs.
-  max_payload: The maximum size of a payload in bytes of JSON text.
+  policy: As in `create_queue`.
+  max_running: As in `create_queue`.
+  rate_limit: As in `create_queue`.
+  rate_interval: As in `create_queue`.
+  group_limit: As in `create_queue`.
+  dead_group: As in `create_queue`.
+  notify: As in `create_queue`.
+  max_payload: As in `create_queue`.
   reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
   options: A JSON object with the options of `create_queue` to change. A JSON null restores an
@@ -31795,7 +31795,7 @@ Returns the external ids of a stored job, sorted.
 A job has several if calls with different external ids shared its dedup key.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -31837,7 +31837,7 @@ Returns no row if the job is no longer stored. The job's options include the que
 options are not kept for done jobs.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -31870,8 +31870,8 @@ $$;
 comment on function get_job_by_external_id is $comment$
 Returns the live, dead or done job that has an external id, as `get_job` does.
 
-If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
-job.
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the job
+that has returned.
 
 Arguments:
   queue: The queue into which the job was enqueued.
@@ -31924,7 +31924,7 @@ If the job failed and went to a dead-letter queue, returns those of its dead let
 that replayed the dead letter.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -32037,7 +32037,7 @@ or `unknown` if there is no record, as after an import or a move.
 Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -32084,7 +32084,7 @@ The longest duration, 9007199254740 ms, means forever. Returns null if the queue
 and for a job that is done or no longer stored.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -32192,7 +32192,7 @@ An expired job is `live` until a claim or `sweep` notices it. A job keeps its ow
 through a redrive, an export and an import. Its children do not inherit it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -32285,7 +32285,7 @@ Also returns null if the time is unknown, as it is for a popped job and for an i
 dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -34562,26 +34562,10 @@ comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-
-- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
-- `state`: One state or an array of states, including the substates of `count_substates`.
-- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
-- `ids`: An array of at most 1,000 job ids.
-- `task`: The header of that name, or a dead letter's original one.
-- `needs_task`: The job runs this task or names it in `on_failure`, and is live, dead, or cancelled
-  until a redrive. Dead letters and the jobs of an outbox count as the jobs that they contain.
-- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
-- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
-  at the top level or nested. Digits match a number or a string.
-- `any_argument`: Such a value under any name.
-- `error_has`: A substring of the last error, or of a dead letter's original error.
-- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
-  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it. A whole message in place of the
-  pattern selects only the jobs with that message.
-- `older_than`, `newer_than`: An interval since the job was enqueued.
-- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
-  letter, it counts from the death of its job.
+"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
+`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
+`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
+`ended_within`.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
@@ -37370,7 +37354,7 @@ channel `pgq_ended` unless the queue has `notify => false`. Its handler may cont
 ancestor's death and dropping or moving the queue also send the id.
 
 Arguments:
-  job_id: The job to cancel.
+  job_id: The id of the job.
   cascade: Whether to cancel its descendants too.
 
 Errors: 22023.
@@ -37561,7 +37545,6 @@ enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
 can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
-`pgq` and the Python client divide the search among short statements themselves.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
@@ -37631,7 +37614,7 @@ Returns `dead`, or `gone` if there is no such live job. Returns `running` and ch
 job is running. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to dead-letter.
+  job_id: The id of the job.
   error: The error to record. Null keeps the job's last error.
 
 Errors: 22023.
@@ -37680,7 +37663,7 @@ Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead
 nothing if the job is in that state.
 
 Arguments:
-  job_id: The job to delete.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -37773,7 +37756,7 @@ Suspends the children of a job that are not running.
 They stay suspended until `resume_children` or `resume`. Returns the number suspended.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -37842,7 +37825,7 @@ A wait or sleep does not end: the job runs and waits again, which a notice repor
 lists the signals that end it.
 
 Arguments:
-  job_id: The scheduled job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -37978,7 +37961,7 @@ Returns `reprioritized`, or the job's state if nothing changed: `running`, `read
 `waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   priority: The new priority, -32768 to 32767. Higher runs first.
 
 Errors: 22023.
@@ -38042,7 +38025,7 @@ Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts a
 is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   run_at: The new run time. A past time means now, and does not change a job that is already due.
   delay: The new run time as an interval from now, 0 to 9007199254740 ms.
 
@@ -38109,7 +38092,7 @@ external id of the job or an ancestor; `live`, `dead` or `done` if the job is no
 and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
-  job_id: The cancelled job.
+  job_id: The id of the job.
 
 Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
 
@@ -38173,7 +38156,7 @@ Returns `resumed`, or the job's state if it was not suspended: `ready`, `schedul
 `running` or `gone`.
 
 Arguments:
-  job_id: The suspended job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38219,7 +38202,7 @@ Resumes the suspended children of a job, including those suspended individually.
 Returns the number resumed.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38270,7 +38253,7 @@ The job can still expire. Returns `suspended` (also if it already was), `running
 with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to suspend.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -39005,7 +38988,7 @@ dependent jobs to find the first job of a group.
 reason ends. Either can be null.
 
 Arguments:
-  job_id: The job to explain.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -39088,7 +39071,7 @@ In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says,
 A link is kept until its `job_id` is done or removed, or a call cancels it.
 
 Arguments:
-  job_id: The job to start from.
+  job_id: The id of the job.
   n: The maximum number of links, 1 to 1000.
 
 Errors: 22023.
@@ -44695,11 +44678,9 @@ of other jobs, samples the backlogs for `queue_series`, deletes the schedules th
 for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
-    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
-    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
-    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call.
+    From 1,000, each queue adds `n` rows until the call has handled about 100,000. The numbers of
+    queues and bytes are limited too, and the next call continues with the rest.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -46817,10 +46798,7 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
-failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
-storage, and the functions and privileges of the installation. It also reports transactions that the
-owner of the schema cannot see. Later versions may add findings.
+See "Findings of doctor" in the manual for the checks. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.
@@ -51371,10 +51349,8 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
-    away while another transaction that has enqueued to the queue is open, unless the queue is
-    paused. The commit of that transaction may send no notification. The option has no effect
-    without `next_claim`.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` allows for open producers,
+    as in `poll_queues_expecting_commits`. The option has no effect without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance

@@ -3,7 +3,8 @@
 That file has the general part of the page, followed by a section of notes for each command that
 needs one. The generator replaces or consumes the lines that start with `@`:
 
-* `@commands`, `@common` and `@filters` are the tables of commands, common options and filters.
+* `@commands`, `@common` and `@flags` are the tables of commands and of shared options.
+* `@filters` is the list of the options that make up a filter.
 * `@option FLAG TEXT` adds text to the description of an option in the same section.
 * `@like COMMAND` refers to another command for the options that both have.
 """
@@ -44,7 +45,8 @@ def render(notes: str) -> str:
     options = {name: _options(command) for name, command in commands.items()}
     common = options["queues"]
     filters = _without(options["suspend"], common)
-    del filters["--dry-run"]
+    # Many commands have these two flags, which the general part describes.
+    flags = {"--dry-run": filters.pop("--dry-run"), "--yes": options["purge"]["--yes"]}
 
     general, _, rest = notes.partition("\n<!-- Commands -->\n")
     _, *parts = re.split(r"^## (.*)\n", rest, flags=re.MULTILINE)
@@ -53,7 +55,8 @@ def render(notes: str) -> str:
         raise ValueError(f"there are notes for unknown commands: {', '.join(sorted(unknown))}")
 
     general = general.replace("@commands", _index(commands))
-    for directive, shared in (("@common", common), ("@filters", filters)):
+    general = general.replace("@filters", ", ".join(spelling for spelling, _ in filters.values()))
+    for directive, shared in (("@common", common), ("@flags", flags)):
         block = re.search(rf"^{directive}\n(?:@option .*\n)*", general, re.MULTILINE)
         assert block is not None
         general = general.replace(block[0], _tables(shared, block[0], {}) + "\n")
@@ -65,13 +68,16 @@ def render(notes: str) -> str:
         if any(one.name == QUEUE_OPTION for one in command.params):
             del own["--queue"]  # the general part describes it
         blocks += [f"{'###' if ' ' in name else '##'} {name}", *_introduction(name, command)]
-        if (others := _without(own, filters)) != own:
-            own = others
-            blocks.append("The command takes a [filter](#filters).")
+        takes = ["a [filter](#filters)"] if _without(own, filters) != own else []
+        takes += [f"[`{flag}`](#all-commands)" for flag in flags if own.get(flag) == flags[flag]]
+        own = _without(own, filters | flags)
+        if takes:
+            listed = " and ".join(filter(None, [", ".join(takes[:-1]), takes[-1]]))
+            blocks.append(f"The command takes {listed}.")
         if like := re.search(r"^@like (.*)$", text, re.MULTILINE):
             others = _without(own, options[like[1]])
-            flags = ", ".join(f"`{flag}`" for flag in own if flag not in others)
-            blocks.append(f"These options work as for [{like[1]}](#{like[1]}): {flags}.")
+            alike = ", ".join(f"`{flag}`" for flag in own if flag not in others)
+            blocks.append(f"These options work as for [{like[1]}](#{like[1]}): {alike}.")
             own = others
         panels = {one.opts[0]: one.rich_help_panel for one in command.params}
         blocks.append(_tables(own, text, panels))

@@ -13,29 +13,8 @@ from .words import State, Substate
 class JobFilter(TypedDict, total=False):
     """Conditions that a job must all meet. An unknown key or a value of None is rejected.
 
-    `payload_has` and `headers_has` test containment (jsonb `@>`). `error_has` is a case-sensitive
-    substring of the last error or of a dead letter's original error. `older_than` and `newer_than`
-    test the time since the enqueue. `task` must equal the header `task`, or a dead letter's
-    original one.
-
-    `needs_task` selects the jobs that run this task or name it in `on_failure`, unless they have
-    ended and no redrive can restore them.
-
-    `arguments` has names and values that the payload, or a dead letter's original one, must have
-    at the top level or nested. `any_argument` is a value under any name. Digits match a number or
-    a string.
-
-    `ended_within` tests the time since the job died, was acked or was cancelled. For a live dead
-    letter, it counts from the death of its job.
-
-    `error_pattern` and `reason` select the dead jobs and dead letters that `count_dead_by_error`
-    counts under these values; the pattern "" stands for None. `ids` has at most 1,000 elements.
-
-    `state` also accepts the substates of `count_substates`. If it includes
-    "retrying", `error_pattern` also selects the jobs that `count_retrying_by_error` counts.
-
-    `dedup_key` selects the live job that holds the key, and the dead, done and cancelled jobs
-    that had it.
+    The keys are those of the SQL function `find_jobs`, and "Filters" in the manual describes them.
+    Durations are `timedelta` values.
     """
 
     queue: str

@@ -249,7 +249,7 @@ class Swept:
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """A dead letter replayed by `redrive_queue`. `job_id` is the new job, or None in a dry run."""
+    """A dead letter replayed by `redrive_queue`. `job_id` is its job, or None in a dry run."""
 
     ordinal: int
     letter_id: int

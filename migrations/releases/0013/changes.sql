@@ -12347,6 +12347,31 @@ begin
 end
 $$;
 
+comment on function ack is $comment$
+Completes a job.
+
+Returns one of these outcomes. A stale lease is not an error, so check the result.
+
+* `acked`: the job is complete.
+* `lost`: the lease has expired or the job was claimed again. Nothing changes.
+* `gone`: the job is no longer live.
+
+Above READ COMMITTED, the call fails if another session has renewed the lease since the transaction
+took its snapshot. Choose a `visibility_timeout` that needs no `heartbeat` during the transaction.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
+    in history or has a parent.
+
+Errors: 22023, JQ007; 40001 above READ COMMITTED if a concurrent transaction changed the job.
+
+Example:
+  select pgq_sql.ack(job_id => 1, token => 1, result => '{"sent": true}');
+  -- acked
+$comment$;
+
 create or replace function ack_and_keep(
   job_id bigint,
   token bigint,
@@ -12367,6 +12392,25 @@ begin
   return ack(job_id, token, result);
 end
 $$;
+
+comment on function ack_and_keep is $comment$
+Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
+
+Returns the outcome as in `ack`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
+    deletes the job without history, and null uses that setting.
+  result: Any JSON value, as in `ack`.
+
+Errors: 22023, JQ007; 40001 as in `ack`.
+
+Example:
+  select pgq_sql.ack_and_keep(job_id => 1, token => 1, keep_done => '30 days');
+  -- acked
+$comment$;
 
 create or replace function ack_many(
   job_ids bigint[],
@@ -12584,26 +12628,26 @@ current settings.
 
 Arguments:
   queue: The name of the queue.
-  max_attempts: The maximum number of attempts of a job, including the first.
-  visibility_timeout: The duration of a lease.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
-  expires_in: How long after its run time an unfinished job expires.
-  keep_done: How long done and cancelled jobs are kept.
-  keep_dead: How long dead jobs are kept.
+  max_attempts: As in `create_queue`.
+  visibility_timeout: As in `create_queue`.
+  retry_backoff: As in `create_queue`.
+  retry_factor: As in `create_queue`.
+  retry_delay: As in `create_queue`.
+  retry_max_delay: As in `create_queue`.
+  retry_jitter: As in `create_queue`.
+  expires_in: As in `create_queue`.
+  keep_done: As in `create_queue`.
+  keep_dead: As in `create_queue`.
   dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
     to this queue.
-  policy: The limit on jobs per dedup key.
-  max_running: The maximum number of running jobs.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`.
-  rate_interval: The window of `rate_limit`.
-  group_limit: The maximum number of running jobs per group.
-  dead_group: What a dead job does to its group: `skip` or `block`.
-  notify: Whether idle consumers are notified of new jobs.
-  max_payload: The maximum size of a payload in bytes of JSON text.
+  policy: As in `create_queue`.
+  max_running: As in `create_queue`.
+  rate_limit: As in `create_queue`.
+  rate_interval: As in `create_queue`.
+  group_limit: As in `create_queue`.
+  dead_group: As in `create_queue`.
+  notify: As in `create_queue`.
+  max_payload: As in `create_queue`.
   reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
   options: A JSON object with the options of `create_queue` to change. A JSON null restores an
@@ -12668,7 +12712,7 @@ Returns the number of these leases that are valid, and ignores the others. The c
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 
@@ -12761,6 +12805,25 @@ begin
 end
 $$;
 
+comment on function begin_step is $comment$
+Records that a job begins a step or a wait after another step has failed for good.
+
+A redrive then keeps that failure, so that the job does not repeat a step that it has compensated.
+Commit the call before the new step has any effect. A job without such a failure need not call it.
+
+Returns `begun`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_step(job_id => 1, token => 1);
+  -- begun
+$comment$;
+
 comment on function cancel is $comment$
 Cancels a job, even if it is running.
 
@@ -12774,7 +12837,7 @@ channel `pgq_ended` unless the queue has `notify => false`. Its handler may cont
 ancestor's death and dropping or moving the queue also send the id.
 
 Arguments:
-  job_id: The job to cancel.
+  job_id: The id of the job.
   cascade: Whether to cancel its descendants too.
 
 Errors: 22023.
@@ -12908,7 +12971,6 @@ enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
 can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
-`pgq` and the Python client divide the search among short statements themselves.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
@@ -12934,6 +12996,26 @@ Example:
   select job_id, outcome
   from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
   -- 2 | cancelled
+$comment$;
+
+comment on function child_results is $comment$
+Returns the outcomes of a job's children, one row per child in id order.
+
+`outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
+the child's ack, and `error` is set if the child died or `on_dead` cancelled it. Returns no rows if
+the job has no children or has ended. The rows remain while the parent is dead, or is kept after
+`on_dead` has cancelled it.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.ack(job_id, token, result => '42') from pgq_sql.claim('emails', 'worker-2');
+  select outcome, result from pgq_sql.child_results(job_id => 2);
+  -- acked | 42
 $comment$;
 
 create or replace function claim(
@@ -13404,7 +13486,7 @@ A dead letter has priority 0 and the settings of the dead-letter queue. Its payl
 settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null means `failed`.
 
@@ -13412,6 +13494,25 @@ Errors: 22023.
 
 Example:
   select pgq_sql.dead_letter(job_id => 1, token => 1, error => 'no such address');
+  -- dead
+$comment$;
+
+comment on function dead_letter_job is $comment$
+Dead-letters a ready, scheduled, waiting or suspended job without a claim.
+
+The effects on the job's group, tree and dedup key are those of `dead_letter`.
+
+Returns `dead`, or `gone` if there is no such live job. Returns `running` and changes nothing if the
+job is running. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The id of the job.
+  error: The error to record. Null keeps the job's last error.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'the account was closed');
   -- dead
 $comment$;
 
@@ -13775,6 +13876,24 @@ begin
 end
 $$;
 
+comment on function discard_done is $comment$
+Permanently deletes a done or cancelled job, with its result and error history.
+
+An open dedup window stays open, and a live parent can still read the result.
+
+Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead` and changes
+nothing if the job is in that state.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.discard_done(job_id => 4);
+  -- discarded
+$comment$;
+
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -13837,10 +13956,7 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
-failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
-storage, and the functions and privileges of the installation. It also reports transactions that the
-owner of the schema cannot see. Later versions may add findings.
+See "Findings of doctor" in the manual for the checks. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.
@@ -14092,7 +14208,7 @@ Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
     stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
     case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
-    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
+    letter. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -14304,6 +14420,55 @@ begin
 end
 $$;
 
+comment on function enqueue_many is $comment$
+Adds a batch of jobs to a queue atomically, in the caller's transaction.
+
+Returns one row per payload in input order, with `ordinal` counted from 1 and `outcome` as in
+`enqueue`. The arguments have the ranges and meanings of those of `enqueue`. Each array except
+`depends_on` has one element per payload, and a null element selects the default. `depends_on` and
+the other arguments apply to every job.
+
+With `items`, the jobs are inserted one at a time, which is slower.
+
+Arguments:
+  queue: The name of the queue.
+  payloads: The payload of each job. Neither the array nor an element may be SQL null.
+  priorities: The priority of each job.
+  delays: How long from now each job is due.
+  run_ats: When each job is due, if it has no delay.
+  headers: The headers of each job.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
+  group_keys: The group key of each job.
+  dedup_keys: The dedup key of each job.
+  dedup_mode: As in `enqueue`.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
+  parent_id: As in `enqueue`.
+  depends_on: As in `enqueue`.
+  on_dead: As in `enqueue`.
+  options: The options of `enqueue` except `external_id`, and the key below.
+
+Options:
+  items: An array with an object or null for each payload. The object overrides `max_attempts`,
+    `parent_id`, `dedup_mode`, `dedup_for`, `dedup_max_wait` or any option of `enqueue` for that
+    job. It may have an `external_id`.
+
+Errors: as `enqueue`; DETAIL names the item.
+
+Example:
+  select * from pgq_sql.enqueue_many(
+    queue => 'emails',
+    payloads => array['{"to": "eve@example.com"}', '{"to": "fay@example.com"}']::jsonb[],
+    priorities => array[10, 0]);
+$comment$;
+
 create or replace function enqueue_outbox(
   outbox text,
   queue text,
@@ -14475,6 +14640,73 @@ Example:
   }');
 $comment$;
 
+comment on function explain_job is $comment$
+Returns the reasons why a job is not running, most important first.
+
+Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
+cancelled has the reason `failed dependency`.
+
+* `queue dropped`, `expired`: the job will not run, and a sweep will end it.
+* `paused`, `suspended`: the queue is paused, or the job must be resumed.
+* `lease expired`: a claim or sweep must recover the job.
+* `children`, `dependency`: a prerequisite is live.
+* `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
+* `unchecked`: the latest 1,000 prerequisites have ended, and a claim must check the rest.
+* `wait`: the job sleeps or awaits a signal. Each of up to 100 open waits has a row.
+* `scheduled`, `backoff`: the first attempt or a retry is not due.
+* `suspect`: a claim postponed the job because its leases keep expiring.
+* `blocked group`: a dead job blocks the group.
+* `group paused`, `group rate limit`: the group is paused or has reached its rate.
+* `group`: other jobs hold the group's slots or get them first.
+* `max running`, `rate limit`: the queue has reached that limit.
+* `unknown task`: the last worker that claimed the job does not know its task.
+* `no live worker`: no worker that calls `report_worker` serves the queue.
+* `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
+
+The function does not see uncommitted claims or row locks. It skips at most 1,000 suspended or
+dependent jobs to find the first job of a group.
+
+`detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
+reason ends. Either can be null.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select reason, detail from pgq_sql.explain_job(job_id => 2) limit 1;
+  -- paused | queue "emails" is paused
+$comment$;
+
+comment on function explain_signal is $comment$
+Returns whether a signal is too late for a job, and which signals the job is waiting for.
+
+Call it after `signal` has returned `stored`. `too_late` is null if a wait has taken the signal or
+the job is gone. Otherwise it is null or one of these:
+
+* `timed out`: a wait for the signal has timed out. Only a later wait can take the signal.
+* `dead`: the job is dead or is a dead letter. It keeps the signal for a redrive.
+* `expired`: the job has expired, and will be dead after the next sweep.
+
+`waiting_for` has the signals of the job's open waits, other than sleeps. It is empty if the job is
+not live or has expired.
+
+Arguments:
+  job_id: The id of the job.
+  name: The name of the signal, 1 to 200 bytes.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.wait_for(job_id => 1, token => 1, name => 'approved');
+  select pgq_sql.signal(job_id => 1, name => 'aproved');
+  -- stored
+  select too_late, waiting_for[1] from pgq_sql.explain_signal(job_id => 1, name => 'aproved');
+  -- null | approved
+$comment$;
+
 create or replace function export_jobs(queues text[] default null, options jsonb default '{}')
 returns setof text
 language plpgsql
@@ -14633,30 +14865,47 @@ begin
 end
 $$;
 
+comment on function fail_step is $comment$
+Records a failed attempt of a step that has its own attempts.
+
+Returns the number of the step's failed `attempts`, and an outcome:
+
+* `retry`: the step has attempts left. End the run, and `release` the job with `delay`, which is the
+  job's backoff for that number. If several steps have failed, release it once.
+* `failed`: the step has failed for good. `failure` is an object with `exception`, `message` and
+  `data`, which `get_steps` returns in later runs. Call `begin_step` before each further step or
+  wait.
+* `saved`: the step has a result, and nothing changes.
+* `lost` or `gone`, as in `ack`.
+
+A step counts one failure for each claim, so the call is safe to repeat.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes.
+  max_attempts: How many times the step may fail. With 1, this failure is final.
+  exception_name: The name of the error's class. 200 characters are kept.
+  message: The error's message. 4000 characters are kept.
+  data: Any JSON value of up to 65536 bytes.
+  error: The text for the job's error history. Null means the three texts above.
+
+Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+
+Example:
+  select outcome, attempts
+  from pgq_sql.fail_step(job_id => 1, token => 1, name => 'ship', max_attempts => 3);
+  -- retry | 1
+$comment$;
+
 comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-
-- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
-- `state`: One state or an array of states, including the substates of `count_substates`.
-- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
-- `ids`: An array of at most 1,000 job ids.
-- `task`: The header of that name, or a dead letter's original one.
-- `needs_task`: The job runs this task or names it in `on_failure`, and is live, dead, or cancelled
-  until a redrive. Dead letters and the jobs of an outbox count as the jobs that they contain.
-- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
-- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
-  at the top level or nested. Digits match a number or a string.
-- `any_argument`: Such a value under any name.
-- `error_has`: A substring of the last error, or of a dead letter's original error.
-- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
-  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it. A whole message in place of the
-  pattern selects only the jobs with that message.
-- `older_than`, `newer_than`: An interval since the job was enqueued.
-- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
-  letter, it counts from the death of its job.
+"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
+`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
+`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
+`ended_within`.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
@@ -14671,6 +14920,74 @@ Errors: JQ001, JQ005, 22023.
 Example:
   select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
   -- 4 | done
+$comment$;
+
+comment on function get_external_ids is $comment$
+Returns the external ids of a stored job, sorted.
+
+A job has several if calls with different external ids shared its dedup key.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  -- 5
+  select pgq_sql.get_external_ids(job_id => 5);
+  -- {order-42}
+$comment$;
+
+comment on function get_job is $comment$
+Returns a live, dead or done job as a row of `all_jobs`.
+
+Returns no row if the job is no longer stored. The job's options include the queue's defaults. Retry
+options are not kept for done jobs.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select queue, state, worker from pgq_sql.get_job(job_id => 1);
+  -- emails | running | worker-1
+$comment$;
+
+comment on function get_job_by_external_id is $comment$
+Returns the live, dead or done job that has an external id, as `get_job` does.
+
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the job
+that has returned.
+
+Arguments:
+  queue: The queue into which the job was enqueued.
+  external_id: The option `external_id` that was passed to `enqueue`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  select state from pgq_sql.get_job_by_external_id('emails', 'order-42');
+  -- ready
+$comment$;
+
+comment on function get_job_errors is $comment$
+Returns the rows of `job_errors` for a job, oldest first.
+
+If the job failed and went to a dead-letter queue, returns those of its dead letter, or of the job
+that replayed the dead letter.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  select attempt, error from pgq_sql.get_job_errors(job_id => 1);
+  -- 1 | connection refused
 $comment$;
 
 create or replace function get_job_options(job_id bigint)
@@ -14757,6 +15074,50 @@ begin
 end
 $$;
 
+comment on function get_job_options is $comment$
+Returns the options of a job that `get_job` does not show, and its follow-up job.
+
+The JSON object has those of `on_failure`, `max_run_time`, `keep_dead`, `expires_in` and `on_dead`
+that the job has set, and `keep_done` if it differs from the queue's. For a dead letter, these are
+the options of the job that died. An acked job keeps only `keep_done`. Durations are strings, and a
+retention of 104249 days means forever. `retry_for` is stored as the retry settings of `get_job`.
+
+After the death of a job with `on_failure`, the key `follow_up` has the `outcome`, `queue` and
+`job_id` of the latest follow-up job. The outcome is `enqueued`, `lost` if the queue did not exist,
+or `unknown` if there is no record, as after an import or a move.
+
+Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"on_failure": {"queue": "emails"}}');
+  -- 5
+  select pgq_sql.get_job_options(job_id => 5);
+  -- {"on_failure": {"queue": "emails"}}
+$comment$;
+
+comment on function get_keep_dead is $comment$
+Returns the option `keep_dead` of a live, dead or cancelled job.
+
+The longest duration, 9007199254740 ms, means forever. Returns null if the queue's setting applies,
+and for a job that is done or no longer stored.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"keep_dead": "1 hour"}');
+  -- 5
+  select pgq_sql.get_keep_dead(job_id => 5);
+  -- 01:00:00
+$comment$;
+
 comment on function get_result is $comment$
 Returns whether and how a job has ended, or no row if it is not stored.
 
@@ -14772,13 +15133,32 @@ An expired job is `live` until a claim or `sweep` notices it. A job keeps its ow
 through a redrive, an export and an import. Its children do not inherit it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
 Example:
   select state, result from pgq_sql.get_result(job_id => 4);
   -- done | {"sent": true}
+$comment$;
+
+comment on function get_started_at is $comment$
+Returns when the current or last attempt of a job started.
+
+This is the time of the claim that started the current attempt, or the attempt in which a dead, done
+or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
+waiting, or is no longer stored.
+
+Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
 $comment$;
 
 create or replace function heartbeat(
@@ -14811,6 +15191,28 @@ begin
   end if;
 end
 $$;
+
+comment on function heartbeat is $comment$
+Renews a lease, and optionally records the job's progress.
+
+`outcome` is `extended`, or `lost` or `gone` as in `ack`. An expired lease cannot be renewed.
+`lease_until` is null unless the lease was extended, and `observed_at` is the database time.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
+    the job's visibility timeout. The lease ends at most `max_run_time` after the claim.
+  progress: Any JSON value of up to 65536 bytes, which `get_job` shows. Null keeps the previous
+    value.
+
+Errors: 22023, JQ007.
+
+Example:
+  select outcome, lease_until - observed_at from pgq_sql.heartbeat(
+    job_id => 1, token => 1, extend => '5 minutes', progress => '{"percent": 40}');
+  -- extended | 00:05:00
+$comment$;
 
 create or replace function heartbeat_many(
   job_ids bigint[],
@@ -15017,6 +15419,24 @@ Example:
   select * from pgq_sql.import_jobs(lines => (select lines from backup));
 $comment$;
 
+comment on function job_links is $comment$
+Returns the links of the tree and the dependencies around a job, nearest first.
+
+In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
+A link is kept until its `job_id` is done or removed, or a call cancels it.
+
+Arguments:
+  job_id: The id of the job.
+  n: The maximum number of links, 1 to 1000.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id, waits_for, kind from pgq_sql.job_links(job_id => 2);
+  -- 5 | 2 | dependency
+$comment$;
+
 create or replace function min_client_version()
 returns text
 language plpgsql
@@ -15110,6 +15530,22 @@ Example:
   select run_at at time zone 'UTC'
   from pgq_sql.next_runs('0 8 * * mon', timezone => 'Europe/Berlin', n => 1, after => '2030-01-01');
   -- 2030-01-07 07:00:00
+$comment$;
+
+comment on function pause_children is $comment$
+Suspends the children of a job that are not running.
+
+They stay suspended until `resume_children` or `resume`. Returns the number suspended.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  -- 1
 $comment$;
 
 create or replace function pause_group(
@@ -15297,6 +15733,26 @@ Example:
   -- 5
 $comment$;
 
+comment on function promote is $comment$
+Makes a job that is waiting for its run time or retry ready now.
+
+Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
+`suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
+lists the signals that end it.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  select pgq_sql.promote(job_id => 2);
+  -- promoted
+$comment$;
+
 create or replace function publish(
   topic text,
   payload jsonb default '{}',
@@ -15404,6 +15860,44 @@ begin
   return cardinality(targets)::bigint;
 end
 $$;
+
+comment on function publish is $comment$
+Adds one job to every queue that subscribes to a topic, in the caller's transaction.
+
+Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
+uses its own attempt and retry settings, unless `options` has `retry_for`. The arguments that
+`enqueue` also has keep their ranges and meanings.
+
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
+
+A job that is published while its queue is being dropped becomes dead.
+
+Arguments:
+  topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
+    `_ - : /`.
+  payload: Any JSON value that fits the `max_payload` of every matching queue.
+  priority: As in `enqueue`.
+  delay: As in `enqueue`.
+  run_at: As in `enqueue`.
+  group_key: The group of the jobs. A queue with a policy ignores it.
+  headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
+  dedup_key: Identifies duplicates, separately in each queue.
+  dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
+    next two.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
+  expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
+  options: The options of `enqueue`.
+
+Errors: as `enqueue`, JQ004, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
+  -- 1
+$comment$;
 
 create or replace function purge_history(queue text, n integer default null)
 returns bigint
@@ -15817,7 +16311,7 @@ Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` a
 that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   delay: How long from now the job is due. Null means at once.
 
@@ -15969,7 +16463,7 @@ has dead-lettered, because it was one crash short of `max_crashes`. The call can
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 
@@ -16199,6 +16693,25 @@ begin
 end
 $$;
 
+comment on function reprioritize is $comment$
+Changes the priority of a job that is not running.
+
+A ready job goes behind the ready jobs of its new priority.
+
+Returns `reprioritized`, or the job's state if nothing changed: `running`, `ready`, `scheduled`,
+`waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The id of the job.
+  priority: The new priority, -32768 to 32767. Higher runs first.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reprioritize(job_id => 2, priority => 10);
+  -- reprioritized
+$comment$;
+
 create or replace function require_lease(job_id bigint, token bigint)
 returns void
 language plpgsql
@@ -16238,6 +16751,26 @@ begin
       hint = 'The lease has expired or the job was claimed again. Roll back the transaction.';
 end
 $$;
+
+comment on function require_lease is $comment$
+Raises an error unless a lease is valid, and protects the job until the transaction ends.
+
+Other transactions cannot claim or delete the job meanwhile. To commit your own writes together with
+the ack, call this function, write, and then call `ack`. The lease can still expire before the ack,
+so check its outcome.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer
+live), 22023.
+
+Example:
+  select pgq_sql.require_lease(job_id => 1, token => 1);
+  select pgq_sql.ack(job_id => 1, token => 1);
+  -- acked
+$comment$;
 
 create or replace function rerun_for_children(
   job_id bigint,
@@ -16301,7 +16834,7 @@ its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   known: How many children had ended before the run, as the column `children` says.
   seen: The children whose end the run has seen itself.
@@ -16311,6 +16844,28 @@ Errors: 22023.
 Example:
   select pgq_sql.rerun_for_children(job_id => 1, token => 1);
   -- none
+$comment$;
+
+comment on function reschedule is $comment$
+Changes the run time of a job that is not running.
+
+Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
+that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
+any other joins its group at the new time.
+
+Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
+is swept.
+
+Arguments:
+  job_id: The id of the job.
+  run_at: The new run time. A past time means now, and does not change a job that is already due.
+  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  -- rescheduled
 $comment$;
 
 create or replace function reserve_sweep(every interval default '1 minute')
@@ -16380,6 +16935,26 @@ begin
 end
 $$;
 
+comment on function restart_attempts is $comment$
+Makes the running attempt of a job count as its first.
+
+The backoff and `max_attempts` start again. The lease, `max_run_time` and the error history do not
+change. Call it only after the job has made progress, such as a saved step, because a job that calls
+it in every attempt can retry for ever.
+
+Returns `restarted`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.restart_attempts(job_id => 1, token => 1);
+  -- restarted
+$comment$;
+
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -16432,7 +17007,7 @@ external id of the job or an ancestor; `live`, `dead` or `done` if the job is no
 and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
-  job_id: The cancelled job.
+  job_id: The id of the job.
 
 Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
 
@@ -16440,6 +17015,40 @@ Example:
   select pgq_sql.cancel(job_id => 2);
   select pgq_sql.restore_job(job_id => 2);
   -- restored
+$comment$;
+
+comment on function resume is $comment$
+Resumes a suspended job at its original run time, or now if that has passed.
+
+Returns `resumed`, or the job's state if it was not suspended: `ready`, `scheduled`, `waiting`,
+`running` or `gone`.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  select pgq_sql.resume(job_id => 2);
+  -- resumed
+$comment$;
+
+comment on function resume_children is $comment$
+Resumes the suspended children of a job, including those suspended individually.
+
+Returns the number resumed.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  select pgq_sql.resume_children(job_id => 2);
+  -- 1
 $comment$;
 
 create or replace function resume_schedule(name text)
@@ -16496,7 +17105,7 @@ with the reason `max attempts exceeded`, and the function returns `dead`. A job 
 (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
     error.
@@ -16672,6 +17281,36 @@ begin
 end
 $$;
 
+comment on function save_retry_state is $comment$
+Stores the number of a running job's retries, for a consumer that counts them itself.
+
+Call it before you `release` the job, and read the values with `get_retry_state` after the next
+claim. Such a retry uses no attempt, so `max_attempts` limits only the runs that crash.
+
+If `retries` has increased and `error` is given, the error is added to the job's history, and the
+released job counts as `retrying`. A retry without an error, such as that of a job that polls, ends
+that substate. A call that does not increase `retries` records no error, so it is safe to repeat.
+
+A redrive, a restore or a replacement deletes the values, and a dead letter does not get them.
+
+Returns `saved`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  retries: The number of retries, including the one that follows this run.
+  state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
+    `max_payload` by 65536 bytes.
+  error: The error that has caused the retry, of which the first 8192 characters are stored.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.save_retry_state(
+    job_id => 1, token => 1, retries => 1, state => '{"page": 2}', error => 'connection refused');
+  -- saved
+$comment$;
+
 create or replace function save_step(
   job_id bigint,
   token bigint,
@@ -16723,6 +17362,31 @@ begin
   value := stored.value;
 end
 $$;
+
+comment on function save_step is $comment$
+Stores the result of a named step of a running job.
+
+The first write wins. Returns the stored value and an outcome: `saved`, `existing`, or `lost` or
+`gone` as in `ack`. Only `saved` changes anything. To make other writes happen exactly once, make
+them in the same transaction, and roll it back unless the outcome is `saved`.
+
+A job has at most 1000 steps and waits, with 16 MiB in all. They are deleted with the job or its
+history. Dead letters, exports and moves keep them.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ004 (the name belongs to a wait or a failed step), JQ007, JQ008.
+
+Example:
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');
+  -- "ch_1" | saved
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_2"');
+  -- "ch_1" | existing
+$comment$;
 
 create or replace function schedule(
   name text,
@@ -16908,14 +17572,14 @@ Arguments:
   overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
     `allow`.
   priority: -32768 to 32767. Higher runs first. Null means 0.
-  max_attempts: The maximum number of attempts, including the first.
-  visibility_timeout: The duration of a lease.
-  expires_in: How long after its run time an unfinished job expires.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_key: The group of each job, 1 to 1000 bytes. Null means none.
   dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
   headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
@@ -17168,10 +17832,8 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
-    away while another transaction that has enqueued to the queue is open, unless the queue is
-    paused. The commit of that transaction may send no notification. The option has no effect
-    without `next_claim`.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` allows for open producers,
+    as in `poll_queues_expecting_commits`. The option has no effect without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
@@ -17335,6 +17997,22 @@ Example:
   -- 00:00:00
 $comment$;
 
+comment on function suspend is $comment$
+Prevents a job from being claimed until `resume`.
+
+The job can still expire. Returns `suspended` (also if it already was), `running` or `gone`. A job
+with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  -- suspended
+$comment$;
+
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -17429,11 +18107,9 @@ of other jobs, samples the backlogs for `queue_series`, deletes the schedules th
 for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
-    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
-    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
-    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call.
+    From 1,000, each queue adds `n` rows until the call has handled about 100,000. The numbers of
+    queues and bytes are limited too, and the next call continues with the rest.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -17747,7 +18423,7 @@ if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `rest
 and waits again.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   timeout: How long from now the wait times out. Null means no deadline.
@@ -17808,6 +18484,40 @@ begin
     case when release::boolean then array(select jsonb_array_elements_text(beside)) end);
 end
 $$;
+
+comment on function wait_for_any is $comment$
+Returns the first of several signals of a running job, or releases the job until one arrives.
+
+`outcome` is as in `wait_for`. If it is `signalled`, `signal` is the name of the signal that ended
+the wait. Of several stored signals the earliest wins, and the others stay available to other waits.
+
+A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
+  timeout: How long from now the wait times out. Null means at `until`.
+  until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,
+    the wait has no deadline.
+  options: A JSON object with the keys below.
+
+Options:
+  sleep: If true, the wait is shown as a sleep. Its signals still end it early.
+  release: If false, the job keeps its lease, and the outcome is `pending` instead of `waiting`.
+  beside: An array of the names of other waits of the job that have begun. The released job also
+    runs again as soon as one of those can end. The call does not end them, and ignores those that
+    have ended.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ005, JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.signal(job_id => 1, name => 'rejected', value => '"too late"');
+  select outcome, signal, value from pgq_sql.wait_for_any(
+    job_id => 1, token => 1, name => 'review', signals => '{approved,rejected}');
+  -- signalled | rejected | "too late"
+$comment$;
 
 create or replace function wait_for_children(
   job_id bigint,
@@ -17882,6 +18592,32 @@ begin
   end if;
 end
 $$;
+
+comment on function wait_for_children is $comment$
+Returns the number of a running job's children, or releases the job until they have all ended.
+
+`outcome` is one of these:
+
+* `ended`: the first `children` rows of `child_results` have an outcome. The number can be 0.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again when its children have ended, unless its `on_dead` prevents that. Signals do not wake it.
+  It frees its group's slot.
+* `lost` or `gone`, as in `ack`.
+
+The number is saved as a step, so every later call with this name returns the same, even if the job
+has added further children.
+
+Arguments:
+  job_id: The id of the job.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
+
+Errors: 22023, JQ004 (the name belongs to another step or wait), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.wait_for_children(job_id => 1, token => 1);
+  -- ended | 0
+$comment$;
 
 comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
 

@@ -42,7 +42,7 @@ channel `pgq_ended` unless the queue has `notify => false`. Its handler may cont
 ancestor's death and dropping or moving the queue also send the id.
 
 Arguments:
-  job_id: The job to cancel.
+  job_id: The id of the job.
   cascade: Whether to cancel its descendants too.
 
 Errors: 22023.

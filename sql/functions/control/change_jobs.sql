@@ -135,7 +135,6 @@ enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
 can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
-`pgq` and the Python client divide the search among short statements themselves.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.

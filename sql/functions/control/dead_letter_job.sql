@@ -40,7 +40,7 @@ Returns `dead`, or `gone` if there is no such live job. Returns `running` and ch
 job is running. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to dead-letter.
+  job_id: The id of the job.
   error: The error to record. Null keeps the job's last error.
 
 Errors: 22023.

@@ -37,7 +37,7 @@ Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead
 nothing if the job is in that state.
 
 Arguments:
-  job_id: The job to delete.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -36,7 +36,7 @@ Suspends the children of a job that are not running.
 They stay suspended until `resume_children` or `resume`. Returns the number suspended.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 

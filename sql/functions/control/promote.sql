@@ -57,7 +57,7 @@ A wait or sleep does not end: the job runs and waits again, which a notice repor
 lists the signals that end it.
 
 Arguments:
-  job_id: The scheduled job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

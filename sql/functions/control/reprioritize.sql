@@ -66,7 +66,7 @@ Returns `reprioritized`, or the job's state if nothing changed: `running`, `read
 `waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   priority: The new priority, -32768 to 32767. Higher runs first.
 
 Errors: 22023.

@@ -52,7 +52,7 @@ Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts a
 is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   run_at: The new run time. A past time means now, and does not change a job that is already due.
   delay: The new run time as an interval from now, 0 to 9007199254740 ms.
 

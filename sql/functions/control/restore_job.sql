@@ -54,7 +54,7 @@ external id of the job or an ancestor; `live`, `dead` or `done` if the job is no
 and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
-  job_id: The cancelled job.
+  job_id: The id of the job.
 
 Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
 

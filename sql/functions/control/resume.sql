@@ -52,7 +52,7 @@ Returns `resumed`, or the job's state if it was not suspended: `ready`, `schedul
 `running` or `gone`.
 
 Arguments:
-  job_id: The suspended job.
+  job_id: The id of the job.
 
 Errors: 22023.
 

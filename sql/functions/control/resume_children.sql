@@ -34,7 +34,7 @@ Resumes the suspended children of a job, including those suspended individually.
 Returns the number resumed.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -38,7 +38,7 @@ The job can still expire. Returns `suspended` (also if it already was), `running
 with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to suspend.
+  job_id: The id of the job.
 
 Errors: 22023.
 

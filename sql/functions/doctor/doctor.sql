@@ -66,10 +66,7 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked, held and paused groups, failing outboxes,
-failing, dying, long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes,
-storage, and the functions and privileges of the installation. It also reports transactions that the
-owner of the schema cannot see. Later versions may add findings.
+See "Findings of doctor" in the manual for the checks. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.

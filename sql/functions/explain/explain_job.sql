@@ -157,7 +157,7 @@ dependent jobs to find the first job of a group.
 reason ends. Either can be null.
 
 Arguments:
-  job_id: The job to explain.
+  job_id: The id of the job.
 
 Errors: 22023.
 

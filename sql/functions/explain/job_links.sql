@@ -71,7 +71,7 @@ In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says,
 A link is kept until its `job_id` is done or removed, or a call cancels it.
 
 Arguments:
-  job_id: The job to start from.
+  job_id: The id of the job.
   n: The maximum number of links, 1 to 1000.
 
 Errors: 22023.

@@ -37,7 +37,7 @@ Returns the external ids of a stored job, sorted.
 A job has several if calls with different external ids shared its dedup key.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -29,7 +29,7 @@ Returns no row if the job is no longer stored. The job's options include the que
 options are not kept for done jobs.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

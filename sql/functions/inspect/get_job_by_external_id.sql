@@ -22,8 +22,8 @@ $$;
 comment on function get_job_by_external_id is $comment$
 Returns the live, dead or done job that has an external id, as `get_job` does.
 
-If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
-job.
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the job
+that has returned.
 
 Arguments:
   queue: The queue into which the job was enqueued.

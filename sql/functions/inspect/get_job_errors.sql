@@ -37,7 +37,7 @@ If the job failed and went to a dead-letter queue, returns those of its dead let
 that replayed the dead letter.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

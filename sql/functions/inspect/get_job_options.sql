@@ -101,7 +101,7 @@ or `unknown` if there is no record, as after an import or a move.
 Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

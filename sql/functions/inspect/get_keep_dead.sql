@@ -34,7 +34,7 @@ The longest duration, 9007199254740 ms, means forever. Returns null if the queue
 and for a job that is done or no longer stored.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

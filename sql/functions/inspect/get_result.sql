@@ -62,7 +62,7 @@ An expired job is `live` until a claim or `sweep` notices it. A job keeps its ow
 through a redrive, an export and an import. Its children do not inherit it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

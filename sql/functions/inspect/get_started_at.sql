@@ -39,7 +39,7 @@ Also returns null if the time is unknown, as it is for a popped job and for an i
 dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 

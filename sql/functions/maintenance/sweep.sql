@@ -100,11 +100,9 @@ of other jobs, samples the backlogs for `queue_series`, deletes the schedules th
 for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
-    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
-    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The backlog of blocked groups in one queue may use all 100,000. The
-    size of a task's rows in the whole call is limited to `n` times 64 KiB, but at least 2 MiB.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call.
+    From 1,000, each queue adds `n` rows until the call has handled about 100,000. The numbers of
+    queues and bytes are limited too, and the next call continues with the rest.
 
 Errors: 22023; 25001 above READ COMMITTED.
 

@@ -162,7 +162,7 @@ Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
     stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
     case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
-    letter, so export both queues together. A job that the call finds by its dedup key gains the id.
+    letter. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.

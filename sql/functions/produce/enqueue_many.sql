@@ -198,22 +198,22 @@ Arguments:
   delays: How long from now each job is due.
   run_ats: When each job is due, if it has no delay.
   headers: The headers of each job.
-  max_attempts: How many times each job may run.
-  visibility_timeout: The length of the leases.
-  expires_in: How long after its run time each job expires.
-  retry_backoff: `fixed`, `linear` or `exponential`.
-  retry_factor: The multiplier of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay.
-  retry_jitter: The range of a random factor for each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_keys: The group key of each job.
   dedup_keys: The dedup key of each job.
-  dedup_mode: `ignore`, `replace` or `debounce`.
-  dedup_for: How long the dedup keys are held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
-  parent_id: The parent of all the jobs.
-  depends_on: The jobs that must finish before any of these runs.
-  on_dead: `run`, `cancel` or `hold`.
+  dedup_mode: As in `enqueue`.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
+  parent_id: As in `enqueue`.
+  depends_on: As in `enqueue`.
+  on_dead: As in `enqueue`.
   options: The options of `enqueue` except `external_id`, and the key below.
 
 Options:

@@ -112,26 +112,26 @@ current settings.
 
 Arguments:
   queue: The name of the queue.
-  max_attempts: The maximum number of attempts of a job, including the first.
-  visibility_timeout: The duration of a lease.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
-  expires_in: How long after its run time an unfinished job expires.
-  keep_done: How long done and cancelled jobs are kept.
-  keep_dead: How long dead jobs are kept.
+  max_attempts: As in `create_queue`.
+  visibility_timeout: As in `create_queue`.
+  retry_backoff: As in `create_queue`.
+  retry_factor: As in `create_queue`.
+  retry_delay: As in `create_queue`.
+  retry_max_delay: As in `create_queue`.
+  retry_jitter: As in `create_queue`.
+  expires_in: As in `create_queue`.
+  keep_done: As in `create_queue`.
+  keep_dead: As in `create_queue`.
   dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
     to this queue.
-  policy: The limit on jobs per dedup key.
-  max_running: The maximum number of running jobs.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`.
-  rate_interval: The window of `rate_limit`.
-  group_limit: The maximum number of running jobs per group.
-  dead_group: What a dead job does to its group: `skip` or `block`.
-  notify: Whether idle consumers are notified of new jobs.
-  max_payload: The maximum size of a payload in bytes of JSON text.
+  policy: As in `create_queue`.
+  max_running: As in `create_queue`.
+  rate_limit: As in `create_queue`.
+  rate_interval: As in `create_queue`.
+  group_limit: As in `create_queue`.
+  dead_group: As in `create_queue`.
+  notify: As in `create_queue`.
+  max_payload: As in `create_queue`.
   reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
   options: A JSON object with the options of `create_queue` to change. A JSON null restores an

@@ -192,14 +192,14 @@ Arguments:
   overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
     `allow`.
   priority: -32768 to 32767. Higher runs first. Null means 0.
-  max_attempts: The maximum number of attempts, including the first.
-  visibility_timeout: The duration of a lease.
-  expires_in: How long after its run time an unfinished job expires.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_key: The group of each job, 1 to 1000 bytes. Null means none.
   dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
   headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`

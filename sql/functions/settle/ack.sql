@@ -82,7 +82,7 @@ Above READ COMMITTED, the call fails if another session has renewed the lease si
 took its snapshot. Choose a `visibility_timeout` that needs no `heartbeat` during the transaction.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
     in history or has a parent.

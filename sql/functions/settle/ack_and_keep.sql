@@ -29,7 +29,7 @@ Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
 Returns the outcome as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
     deletes the job without history, and null uses that setting.

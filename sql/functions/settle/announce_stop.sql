@@ -54,7 +54,7 @@ Returns the number of these leases that are valid, and ignores the others. The c
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 

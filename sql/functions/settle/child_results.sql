@@ -35,7 +35,7 @@ the job has no children or has ended. The rows remain while the parent is dead, 
 `on_dead` has cancelled it.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 

@@ -30,7 +30,7 @@ A dead letter has priority 0 and the settings of the dead-letter queue. Its payl
 settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null means `failed`.
 

@@ -40,7 +40,7 @@ Renews a lease, and optionally records the job's progress.
 `lease_until` is null unless the lease was extended, and `observed_at` is the database time.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
     the job's visibility timeout. The lease ends at most `max_run_time` after the claim.

@@ -24,7 +24,7 @@ Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` a
 that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   delay: How long from now the job is due. Null means at once.
 

@@ -60,7 +60,7 @@ has dead-lettered, because it was one crash short of `max_crashes`. The call can
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 

@@ -55,7 +55,7 @@ the ack, call this function, write, and then call `ack`. The lease can still exp
 so check its outcome.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer

@@ -65,7 +65,7 @@ its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   known: How many children had ended before the run, as the column `children` says.
   seen: The children whose end the run has seen itself.

@@ -33,7 +33,7 @@ with the reason `max attempts exceeded`, and the function returns `dead`. A job 
 (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
     error.

@@ -94,7 +94,7 @@ A redrive, a restore or a replacement deletes the values, and a dead letter does
 Returns `saved`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   retries: The number of retries, including the one that follows this run.
   state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's

@@ -46,7 +46,7 @@ Commit the call before the new step has any effect. A job without such a failure
 Returns `begun`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.

@@ -79,7 +79,7 @@ the job is gone. Otherwise it is null or one of these:
 not live or has expired.
 
 Arguments:
-  job_id: The job to which the signal was sent.
+  job_id: The id of the job.
   name: The name of the signal, 1 to 200 bytes.
 
 Errors: 22023.

@@ -131,7 +131,7 @@ Returns the number of the step's failed `attempts`, and an outcome:
 A step counts one failure for each claim, so the call is safe to repeat.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes.
   max_attempts: How many times the step may fail. With 1, this failure is final.

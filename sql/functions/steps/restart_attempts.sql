@@ -43,7 +43,7 @@ it in every attempt can retry for ever.
 Returns `restarted`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.

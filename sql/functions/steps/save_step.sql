@@ -68,7 +68,7 @@ A job has at most 1000 steps and waits, with 16 MiB in all. They are deleted wit
 history. Dead letters, exports and moves keep them.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.

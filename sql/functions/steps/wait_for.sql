@@ -48,7 +48,7 @@ if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `rest
 and waits again.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   timeout: How long from now the wait times out. Null means no deadline.

@@ -58,7 +58,7 @@ the wait. Of several stored signals the earliest wins, and the others stay avail
 A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.

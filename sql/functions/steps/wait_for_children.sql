@@ -92,7 +92,7 @@ The number is saved as a step, so every later call with this name returns the sa
 has added further children.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
 

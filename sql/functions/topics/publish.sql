@@ -130,16 +130,16 @@ Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
     `_ - : /`.
   payload: Any JSON value that fits the `max_payload` of every matching queue.
-  priority: From -32768 to 32767. Higher runs first.
-  delay: How long from now the jobs are due. It takes precedence over `run_at`.
-  run_at: When the jobs are due. Null or a past time means now.
+  priority: As in `enqueue`.
+  delay: As in `enqueue`.
+  run_at: As in `enqueue`.
   group_key: The group of the jobs. A queue with a policy ignores it.
   headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
   dedup_key: Identifies duplicates, separately in each queue.
   dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
     next two.
-  dedup_for: How long the dedup key is held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
   strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
   options: The options of `enqueue`.

@@ -71,7 +71,8 @@ def test_the_core_calls_explain_every_argument(client, name):
     assert ["self", *explained] == list(inspect.signature(method).parameters)
     for argument, text in explained.items():
         assert text.endswith(".")
-        assert f"\n* `{argument}`: {text}\n" in TEXT, "run make reference"
+        # The page describes `conn` once, for all methods.
+        assert argument == "conn" or f"\n* `{argument}`: {text}\n" in TEXT, "run make reference"
 
 
 def test_the_methods_link_to_their_sql_functions():

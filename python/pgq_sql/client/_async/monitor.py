@@ -29,7 +29,7 @@ class Monitoring(BaseClient):
         return [Stall(*row) for row in await self._rows(conn, "stall_metrics")]
 
     async def crashing_jobs(self, *, conn: AsyncJoinable | None = None) -> list[CrashingJob]:
-        """Return the live jobs whose leases have expired three or more times in a row."""
+        """Return the live jobs that have crashed three or more times in a row."""
         return [CrashingJob(*row) for row in await self._rows(conn, "crashing_jobs")]
 
     async def queue_series(

@@ -29,7 +29,7 @@ class Monitoring(BaseClient):
         return [Stall(*row) for row in self._rows(conn, "stall_metrics")]
 
     def crashing_jobs(self, *, conn: Joinable | None = None) -> list[CrashingJob]:
-        """Return the live jobs whose leases have expired three or more times in a row."""
+        """Return the live jobs that have crashed three or more times in a row."""
         return [CrashingJob(*row) for row in self._rows(conn, "crashing_jobs")]
 
     def queue_series(
