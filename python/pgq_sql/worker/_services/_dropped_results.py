@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 
+from ..._loggers import SafeLogger
 from ..._text._task_names import task_name
 from .._job._held_job import HeldJob
 from .._runtime._encoded import decoded
@@ -19,7 +20,7 @@ _MESSAGE = (
 class DroppedResults:
     """Warns once for each task, or for each queue that has a plain handler."""
 
-    def __init__(self, log: logging.Logger) -> None:
+    def __init__(self, log: SafeLogger) -> None:
         self._log = log
         self._reported: set[str] = set()
 
