@@ -17,7 +17,7 @@ import psycopg
 
 from support.commands.forked import start_module
 from support.integrations.django_project import Project
-from support.pages import files_of, session, text_of
+from support.pages import session, text_of
 
 TIMEOUT = 300
 FASTAPI_GUIDE, INCIDENT_GUIDE = "docs/howto/fastapi.md", "docs/howto/incidents.md"
@@ -183,9 +183,8 @@ class Stage(ExitStack):
 
     def _write_web_application(self):
         """Write the guide's application, with the experiment's task and one more route."""
-        files = files_of(FASTAPI_GUIDE)
-        (self.folder / "web.py").write_text(files["app.py"] + EVENT_STREAM)
-        (self.folder / "models.py").write_text(files["models.py"])
+        (self.folder / "web.py").write_text(text_of("examples/fastapi/app.py") + EVENT_STREAM)
+        (self.folder / "models.py").write_text(text_of("examples/fastapi/models.py"))
         (self.folder / "jobs.py").write_text("from app import client, tasks, work as send_receipt")
 
     def _skip_delays(self):

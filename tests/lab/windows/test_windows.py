@@ -10,12 +10,12 @@ import pytest
 from httpx2 import Client
 
 from lab.windows.wine import python, until_ctrl_c
-from support.pages import code, write_files
-from support.postgres.servers import wait_until
+from support.pages import code
+from support.postgres.servers import ROOT, wait_until
 
 PROGRAMS = Path(__file__).parent / "programs"
 PGQ = ("-P", "-m", "pgq_sql")
-TUTORIAL, FASTAPI = "docs/start/python.md", "docs/howto/fastapi.md"
+TUTORIAL, FASTAPI = "docs/start/python.md", ROOT / "examples/fastapi"
 PAYLOAD = {"price": "$$5", "text": "10%% off", "path": "%PATH% $PATH ~ *", "name": "Zoë 日本 🐘"}
 
 
@@ -92,7 +92,7 @@ def test_fastapi(conn):
         "create table orders (id serial primary key, email text, receipt text, job_id int)"
     )
     conn.execute("select pgq_sql.create_queue('mails')")
-    write_files(FASTAPI, Path.cwd())
+    shutil.copytree(FASTAPI, Path.cwd(), dirs_exist_ok=True)
     # The guide's engine uses psycopg, which does not work under the default event loop.
     loop = ("--loop", "asyncio:SelectorEventLoop")
     with (

@@ -6,7 +6,6 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from support.integrations.django_project import Project
-from support.pages import code
 
 TASKS = """
 from pgq_sql.celery import shared_task
@@ -223,14 +222,42 @@ assert len(schedules()) == 1
 browser.post("/shop/report/", {"action": "delete_selected", "_selected_action": 1, "post": "yes"})
 assert schedules() == []
 """
+REPORT_MODEL = """
+from django.core.exceptions import ValidationError
+from django.db import models, transaction
+from django.db.models.signals import post_delete, post_save
+from django.dispatch import receiver
+from pgq_sql import InvalidArgument
+from pgq_sql.django import client
+
+class Report(models.Model):
+    cron = models.CharField(max_length=100)
+
+    def clean(self):
+        try:
+            with transaction.atomic():
+                client.next_runs(self.cron)
+        except InvalidArgument as error:
+            raise ValidationError({"cron": str(error)}) from error
+
+@receiver(post_save, sender=Report)
+def schedule(instance, **kwargs):
+    from .tasks import send_report
+
+    call = send_report.prepare(instance.pk)
+    client.schedule(f"report {instance.pk}", call, cron=instance.cron)
+
+@receiver(post_delete, sender=Report)
+def unschedule(instance, **kwargs):
+    client.unschedule(f"report {instance.pk}")
+"""
 
 
-def test_guides_schedules_that_administrators_edit(tmp_path, database):
-    recipe = code("docs/howto/celery.md#Let administrators edit schedules", "python")
+def test_schedules_that_administrators_edit(tmp_path, database):
     project = Project(tmp_path, database)
     project.write("settings.py", ADMIN_SETTINGS)
     project.write("urls.py", ADMIN_URLS)
-    project.write("shop/models.py", recipe)
+    project.write("shop/models.py", REPORT_MODEL)
     project.write("shop/tasks.py", REPORT_TASK)
     project.manage("makemigrations", "shop")
     project.manage("migrate")

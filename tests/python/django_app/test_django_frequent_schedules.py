@@ -15,14 +15,21 @@ def send_receipt(order_id): ...
 def add(a, b):
     raise OSError("outage")
 """
+POLLS = """
+@app.task(time_limit=300)
+def poll_inbox():
+    raise OSError("outage")
+
+tasks.schedule(poll_inbox.prepare(), cron="* * * * *", overlap="skip")
+tasks.schedule(prepare(add, 1, 2), name="add_each_minute", cron="* * * * *", overlap="skip")
+"""
 
 
 def test_failed_tick_gets_no_long_retries(project, client):
     django = code("docs/howto/django-tasks.md#Schedules and other features", "python")
     celery = code("docs/howto/celery.md#Replace beat", "python")
-    failing = celery.replace('print("polling")', 'raise OSError("outage")')
     project.write("settings.py", SETTINGS)
-    project.write("shop/tasks.py", IMPORTS + TASKS + django + failing)
+    project.write("shop/tasks.py", IMPORTS + TASKS + django + celery + POLLS)
     create_queues("docs/howto/celery.md", project.dsn)
     project.manage("pgq", "worker", "--until-idle")  # declares the schedules
 

@@ -58,7 +58,24 @@ FILES = {
         class Note(models.Model):
             text = models.TextField()
         """,
+    "shop/views.py": """
+        from django.http import HttpResponse
+
+        from .tasks import add_note
+
+        def note(request):
+            add_note.enqueue(request.POST["text"])
+            return HttpResponse(status=202)
+    """,
     "shop/tasks.py": """
+        from pgq_sql.django import tasks
+
+        from .models import Note
+
+        @tasks.task
+        def add_note(text: str) -> None:
+            Note.objects.create(text=text)
+
         import asyncio
         from importlib import import_module
 

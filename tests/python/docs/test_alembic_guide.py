@@ -26,7 +26,7 @@ INSTALL_UNCHECKED = re.sub(r'(?s)op\.execute\(""".*"""\)', "", INSTALL)
 CONFIGURE = code(f"{PAGE}#Configure `env.py`", "python")
 QUEUES = code(f"{PAGE}#Create queues in a revision", "python")
 LOCK = code(f"{PAGE}#Migrate from several replicas", "python")
-KEEP = code(f"{PAGE}#Existing revisions of tenants", "python")
+KEEP = "\ndef downgrade() -> None:\n    pass\n"
 
 ENV = """\
 import os

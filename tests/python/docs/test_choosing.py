@@ -6,7 +6,7 @@ from importlib.metadata import distribution
 import psycopg
 import pytest
 
-from support.pages import set_clock, text_of
+from support.pages import code, set_clock
 
 PAGE = "docs/explanation/choosing.md"
 PAST_THE_LEASE = 31
@@ -15,11 +15,9 @@ PAST_THE_LEASE = 31
 class Table:
     """The page's hand-written queue with one job. A claim is the job's id and its attempt."""
 
-    def __init__(self, conn, *, repaired):
-        short, repairs = re.findall(r"(?ms)^```sql\n(.*?)^```", text_of(PAGE))
-        schema, _, _ = short.partition("-- enqueue")
-        source = short + repairs if repaired else short
-        # A repair replaces the earlier statement of the same name.
+    def __init__(self, conn):
+        source = code(PAGE, "sql")
+        schema, _, _ = source.partition("-- enqueue")
         self.statements = dict(re.findall(r"(?ms)^-- (\w+)\n(.*?);", source))
         self.conn = conn
         conn.execute(schema)
@@ -41,8 +39,7 @@ class Table:
         self.run("retry", *claim)
 
     def heartbeat(self, claim):
-        if "heartbeat" in self.statements:  # The short queue has none.
-            self.run("heartbeat", *claim)
+        self.run("heartbeat", *claim)
 
     def let_pass(self, seconds):
         self.conn.execute("update jobs set run_at = run_at - %s * interval '1 s'", [seconds])
@@ -77,21 +74,16 @@ class PgqSql:
         set_clock(self.conn, "clock_timestamp()", self.elapsed)
 
 
-@pytest.fixture(params=["short table", "repaired table", "pgq_sql"])
+@pytest.fixture(params=["table", "pgq_sql"])
 def kind(request):
     return request.param
-
-
-@pytest.fixture
-def faulty(kind):
-    return kind == "short table"
 
 
 @pytest.fixture
 def queue(kind, conn):
     if kind == "pgq_sql":
         return PgqSql(conn)
-    return Table(conn, repaired=kind == "repaired table")
+    return Table(conn)
 
 
 def stall(queue):
@@ -112,21 +104,20 @@ def test_a_job_without_incidents_runs_once(queue):
     assert queue.claim() is None
 
 
-def test_a_stalled_worker_acks(queue, faulty):
+def test_a_stalled_worker_acks(queue):
     stalled, second = stall(queue)
 
-    assert queue.ack(stalled) == faulty
-    assert queue.ack(second) != faulty
+    assert not queue.ack(stalled)
+    assert queue.ack(second)
 
 
-def test_a_stalled_worker_retries(queue, faulty):
+def test_a_stalled_worker_retries(queue):
     stalled, _second = stall(queue)
 
     queue.retry(stalled)
     queue.let_pass(10)
 
-    third = queue.claim()
-    assert bool(third) == faulty
+    assert queue.claim() is None
 
 
 @pytest.mark.parametrize("function", ["ack", "retry"])
@@ -144,40 +135,29 @@ def test_a_job_crashes_its_worker_every_time(queue, kind):
         runs += bool(queue.claim())
         queue.let_pass(PAST_THE_LEASE)
 
-    assert runs == {"short table": 20, "repaired table": 5, "pgq_sql": 6}[kind]
+    assert runs == {"table": 5, "pgq_sql": 6}[kind]
     if kind == "pgq_sql":
         assert queue.value("select count(*) from pgq_sql.dead_jobs") == 1
 
 
-def test_a_handler_runs_longer_than_its_lease(queue, faulty):
+def test_a_handler_runs_longer_than_its_lease(queue):
     claim = queue.claim()
 
     queue.let_pass(16)
     queue.heartbeat(claim)
     queue.let_pass(16)
 
-    second = queue.claim()
-    assert bool(second) == faulty
+    assert queue.claim() is None
 
 
-def test_a_service_is_down_for_ten_minutes(queue, faulty):
+def test_a_service_is_down_for_ten_minutes(queue):
     for _ in range(60):
         if claim := queue.claim():
             queue.retry(claim)
         queue.let_pass(10)
     queue.let_pass(3600)
 
-    assert bool(queue.claim()) != faulty
-
-
-@pytest.mark.parametrize("kind", ["short table"])
-def test_five_failures_end_a_job_within_a_minute(queue):
-    for _ in range(5):
-        queue.retry(queue.claim())
-        queue.let_pass(10)
-
-    queue.let_pass(3600)
-    assert queue.claim() is None
+    assert queue.claim()
 
 
 def test_pgmq_lets_a_stalled_worker_reschedule_and_delete(conn):

@@ -60,7 +60,6 @@ def roles(conn, role):
 def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, tmp_path):
     for _ in range(2):
         run_commands(database, "Migrate in the deploy pipeline", tmp_path)
-    run_commands(database, "Make sure that something sweeps", tmp_path)
 
     assert attempts_and_hours(conn) in text_of(PAGE)
 

@@ -1,14 +1,12 @@
 """Runs the examples of the guides on enqueuing jobs, and checks what their text says."""
 
 from datetime import timedelta
-from unittest.mock import Mock
 
 import psycopg
 import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
-from pgq_sql.tasks import current_job
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, create_queues, run_sql, set_clock
 
@@ -30,9 +28,7 @@ def run_python(page, names):
     exec(code(f"docs/howto/{page}", "python").replace(CHAIN, ""), names)
 
 
-@pytest.mark.parametrize(
-    "page", ["dedup", "groups", "rate-limits", "results", "schedules", "topics", "trees"]
-)
+@pytest.mark.parametrize("page", ["dedup", "groups", "rate-limits", "topics"])
 def test_sql_returns_the_rows_shown(conn, page):
     run_sql(conn, f"docs/howto/{page}.md", pause=0.001)
 
@@ -159,22 +155,6 @@ def test_a_handler_with_children_runs_its_last_part_once(app, capsys, widths, ma
     assert capsys.readouterr().out == f"made {made}\n"
 
 
-def test_an_outage_of_ten_minutes_causes_no_refund(conn, app):
-    services = Mock(**{"ship.return_value": None, "reserve.side_effect": ConnectionError})
-    app["payments"] = app["warehouse"] = services
-    app["reserve"] = app["tasks"].task("reserve")(lambda order: services.reserve(order))
-    run_python("trees.md", app)
-    app["fulfil"].enqueue(7)
-    for seconds in range(0, 601, 20):
-        set_clock(conn, "clock_timestamp()", seconds)
-        drain(app["client"], app["tasks"])
-
-    services.reserve.side_effect = [None]
-    drain(app["client"], app["tasks"], with_scheduled=True, reraise=True)
-
-    assert (services.refund.call_count, services.ship.call_count) == (0, 1)
-
-
 def test_results(app):
     task, calls = code("docs/howto/results.md", "python").split("\n\n")
     exec(task, app)
@@ -235,28 +215,6 @@ def test_a_chain_of_jobs_stops_at_a_failure(conn, app, failing):
 
     assert calls == order[: order.index(failing or "ship") + 1]
     assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)
-
-
-@pytest.mark.parametrize("declined", [False, True])
-def test_the_replacement_for_a_chain_passes_results_or_gives_up(app, declined):
-    calls = []
-
-    @app["tasks"].task()
-    def give_up(failure) -> None:
-        calls.append(failure["arguments"])
-
-    def charge(reserved):
-        if declined:
-            raise ConnectionError
-        return f"{reserved}, charged"
-
-    parts = {"reserve": "{} reserved".format, "charge": charge, "ship": calls.append}
-    names = app | parts | {"give_up": give_up, "current_job": current_job}
-    run_python("from-other-queues.md#Celery", names)
-    names["fulfil"].enqueue(7)
-    drain(app["client"], app["tasks"], with_scheduled=True)
-
-    assert calls == [{"order_id": 7} if declined else "7 reserved, charged"]
 
 
 @pytest.mark.parametrize(

@@ -1,16 +1,21 @@
-"""The entry pages print the set-up that the lab stages its incidents against."""
+"""The README sets no option, and the other entry pages print the set-up of the lab's incidents."""
 
 import re
 
 import pytest
 
-from support.pages import text_of
+from support.pages import code, session, text_of
 
 PAGES = [
-    "README.md",
     "docs/start/python.md",
     *(f"docs/howto/{name}.md" for name in ("production", "django", "fastapi", "flask")),
 ]
+
+
+def test_the_readme_sets_no_option():
+    assert "=>" not in code("README.md", "sql")
+    assert re.findall(r"@tasks\.task.*", code("README.md", "python")) == ["@tasks.task"]
+    assert session("README.md#Python")[-1][0] == "pgq worker app:tasks"
 
 
 @pytest.mark.parametrize("page", PAGES)

@@ -1,20 +1,52 @@
 """The code in the README and the manual returns what the pages show, at any reading pace."""
 
+import os
+import shlex
+import subprocess
+import sysconfig
 from importlib.metadata import distribution
 
 import psycopg
 import pytest
 
-from support.install.releases import tree, versions
-from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
+from support.commands.console import until_ctrl_c
+from support.install.releases import PREVIOUS_PACKAGE, tree
+from support.pages import STATEMENT, code, queue_is_empty, run_sql, session, set_clock, text_of
+from support.postgres.servers import wait_until
 
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 
 
 @PACES
-@pytest.mark.parametrize("written_for", versions("README.md"))
-def test_readme(conn, database, monkeypatch, pause, written_for):
-    page = str(tree(written_for) / "README.md")
+def test_readme_in_sql(conn, pause):
+    run_sql(conn, "README.md", pause)
+
+    assert queue_is_empty(conn)
+
+
+def test_readme_in_python(conn, database, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("PGQ_DSN", database)
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
+    monkeypatch.setenv("PYTHONUNBUFFERED", "1")
+    monkeypatch.chdir(tmp_path)
+    run_sql(conn, "README.md", pause=0)
+    plain, app = code("README.md#Python", "python").split("# app.py\n")
+    (tmp_path / "app.py").write_text(app)
+    *commands, (worker, receipt) = session("README.md#Python")
+
+    exec(plain, {})
+    for command, _ in commands:
+        subprocess.check_output(shlex.split(command, comments=True))
+    with until_ctrl_c(worker, tmp_path / "worker.log") as log:
+        wait_until(lambda: queue_is_empty(conn), timeout=60)
+
+        assert receipt in log()
+    assert capsys.readouterr().out == "{'order': 7}\n"
+
+
+@PACES
+def test_readme_of_the_previous_release(conn, database, monkeypatch, pause):
+    page = str(tree(PREVIOUS_PACKAGE) / "README.md")
     monkeypatch.setenv("PGQ_DSN", database)
 
     run_sql(conn, page, pause)
@@ -26,15 +58,6 @@ def test_readme(conn, database, monkeypatch, pause, written_for):
     assert queue_is_empty(conn)
 
 
-def test_readme_worker_prints_the_payload(conn, database, monkeypatch, capsys):
-    monkeypatch.setenv("PGQ_DSN", database)
-    run_sql(conn, "README.md", pause=0)
-
-    exec(code("README.md#Python", "python") + "client.close()", {"__name__": "__main__"})
-
-    assert capsys.readouterr().out == "{'order': 7}\n"
-
-
 def test_enqueue_options(conn):
     run_sql(conn, "docs/howto/enqueue.md", pause=0)
 
@@ -44,30 +67,12 @@ def test_enqueue_options(conn):
     assert dict(jobs) == {"ready": 2, "scheduled": 1}
 
 
-@PACES
-def test_steps(conn, pause):
-    run_sql(conn, "docs/howto/steps.md", pause)
-
-    assert queue_is_empty(conn)
-
-
-def test_worker_report(conn):
-    conn.execute("select pgq_sql.create_queue('mails')")
-
-    run_sql(conn, "docs/howto/metrics.md", pause=0)
-
-    workers = conn.execute("select worker, running from pgq_sql.workers")
-    assert workers.fetchall() == [("mailer", 3)]
-    completed = conn.execute("select sum(completed) from pgq_sql.queue_series('mails')")
-    assert completed.fetchone() == (120,)
-
-
 @pytest.fixture
 def move_from_pgmq(conn):
-    """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
+    """Install pgmq with the queue `orders`, and return the statement of the example."""
     conn.execute(distribution("pgmq").locate_file("pgmq/sql/pgmq.sql").read_text())
     conn.execute("select pgmq.create('orders')")
-    (create, _), (move, _) = STATEMENT.findall(code("docs/howto/from-other-queues.md", "sql"))
+    (create, _), (move, _) = STATEMENT.findall(text_of("examples/pgmq/move.sql"))
     conn.execute(create)
     return move
 

@@ -1,4 +1,4 @@
-"""Follows docs/howto/fastapi.md from an empty directory to a separate worker."""
+"""Follows docs/howto/fastapi.md from a copy of the example to a separate worker."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from httpx2 import request
 
 from support.commands.console import until_ctrl_c
 from support.install.releases import PREVIOUS_PACKAGE, tree
-from support.pages import code, files_of, session, shows, write_files
+from support.pages import code, session, shows, text_of
 from support.postgres.servers import ROOT, wait_until
 
 PAGE = "docs/howto/fastapi.md"
@@ -61,14 +61,13 @@ def send(address, curl):
     return request(method, address + path, timeout=TIMEOUT, trust_env=False).raise_for_status().text
 
 
-def test_the_page_shows_the_example():
-    """The page omits the module docstrings, and the revision that Alembic generates."""
-    example = {
-        path.relative_to(EXAMPLE).as_posix(): path.read_text().split("\n\n", 1)[1]
-        for path in EXAMPLE.rglob("*.py")
-        if path.name != "create_orders.py"
-    }
-    assert files_of(PAGE) == example
+def test_the_page_quotes_the_example():
+    text = text_of(PAGE)
+    excerpts = re.findall(r"(?ms)^```python\n# (\S+\.py)\n(.*?)^```", text)
+
+    assert len(excerpts) == text.count("```python\n")
+    for name, source in excerpts:
+        assert source in (EXAMPLE / name).read_text()
 
 
 def test_the_revisions_of_the_example_match_its_models(project):
@@ -78,9 +77,8 @@ def test_the_revisions_of_the_example_match_its_models(project):
 
 
 def test_the_whole_page(project, empty_database):
-    (init, _), *migrate = session(f"{PAGE}#Create the schema and the queues")
-    run(init)
-    write_files(PAGE, project)
+    shutil.copytree(EXAMPLE, project, dirs_exist_ok=True)
+    migrate = session(f"{PAGE}#Create the schema and the queues")
     for command, expected in [*migrate, *session(f"{PAGE}#Test")]:
         run(command, expected)
 

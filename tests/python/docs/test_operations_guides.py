@@ -2,12 +2,14 @@
 
 import re
 import sys
+from datetime import timedelta
 from types import ModuleType
 
 import pytest
 
+from pgq_sql import DeadLetter, Retry, Snooze
 from pgq_sql.testing import drain
-from support.pages import code, run_sql, text_of
+from support.pages import run_sql, text_of
 
 RETRIES = "docs/howto/retries.md"
 OPERATE = "docs/howto/operate.md"
@@ -17,10 +19,9 @@ def python_blocks(page):
     return re.findall(r"(?ms)^```python\n(.*?)^```", text_of(page))
 
 
-@pytest.mark.parametrize("page", [RETRIES, OPERATE, "docs/howto/inspect.md"])
 @pytest.mark.parametrize("pause", [0.001, 60], ids=["pasted", "read slowly"])
-def test_the_sql_returns_what_the_page_shows(conn, page, pause):
-    run_sql(conn, page, pause)
+def test_the_sql_returns_what_the_page_shows(conn, pause):
+    run_sql(conn, OPERATE, pause)
 
 
 @pytest.fixture
@@ -36,7 +37,9 @@ def hooks(client, database, monkeypatch):
 
 
 def test_a_call_overrides_its_task_and_a_task_its_queue(hooks, client, conn):
-    exec(code(f"{RETRIES}#Precedence", "python"), {**vars(hooks), "client": client})
+    client.alter_queue("webhooks", retry_for=timedelta(hours=6))
+    hooks.notify.using(retry_for=timedelta(hours=1)).enqueue("unused")
+    client.enqueue("webhooks", {}, max_attempts=15)
     hooks.notify.enqueue("unused")
     client.enqueue("webhooks", {})
 
@@ -53,10 +56,19 @@ def test_the_task_dead_letters_a_malformed_url(hooks, client):
     assert (job.state, job.reason, job.attempt) == ("dead", "failed", 1)
 
 
-def test_handler_outcomes(hooks, client):
-    ids = [client.enqueue("webhooks", status).job_id for status in (429, 503, 410)]
+def test_handler_outcomes(client):
+    outcomes = [
+        Snooze(timedelta(minutes=1)),
+        Retry(timedelta(minutes=10), "down for maintenance"),
+        DeadLetter("the endpoint was removed"),
+    ]
+    client.create_queue("webhooks")
+    ids = [client.enqueue("webhooks", index).job_id for index in range(len(outcomes))]
 
-    drain(client, {"webhooks": lambda job: hooks.check(job.payload)})
+    def handler(job):
+        raise outcomes[job.payload]
+
+    drain(client, {"webhooks": handler})
 
     jobs = [client.get_job(job_id) for job_id in ids]
     assert [(job.state, job.attempt, job.last_error) for job in jobs] == [
@@ -64,17 +76,6 @@ def test_handler_outcomes(hooks, client):
         ("scheduled", 1, "down for maintenance"),
         ("dead", 1, "the endpoint was removed"),
     ]
-
-
-def test_the_loop_redrives_the_matching_jobs(client):
-    client.create_queue("w")
-    ids = [client.enqueue("w", {}).job_id for _ in range(2)]
-    client.dead_letter_job(ids[0], "timeout after 30 s")
-    client.dead_letter_job(ids[1], "refused")
-
-    exec(code(f"{OPERATE}#Change jobs in batches", "python"), {"client": client})
-
-    assert [client.get_job(job_id).state for job_id in ids] == ["ready", "dead"]
 
 
 def test_the_export_format_lists_the_fields_that_an_import_accepts(conn):

@@ -8,15 +8,13 @@ import pytest
 
 from support.fixtures import CHOICE
 from support.install.programs import require
-from support.pages import code, queue_is_empty, set_clock
+from support.pages import code, queue_is_empty, set_clock, text_of
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import install, wait_for_lock, wait_until
 from support.postgres.sql import scalar
 
-PROCEDURE, END, SCHEDULES = code(
-    "docs/howto/other-languages.md#A worker in PL/pgSQL", "sql"
-).partition("end $$;\n")
-PROCEDURE += END
+PROCEDURE = text_of("examples/plpgsql/worker.sql")
+SCHEDULES = code("docs/howto/other-languages.md#A worker in PL/pgSQL", "sql")
 CALL = "call count_views()"
 
 

@@ -2,15 +2,30 @@
 
 from datetime import timedelta
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from pgq_sql import AbandonLease, DeadLetter, RunningJob
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain
-from support.pages import code
+from support.pages import code, set_clock
 
 POINTS = ("before", "after effect", "after save")
+COMPENSATING_PARENT = """
+from pgq_sql import DeadLetter
+
+@tasks.task
+def fulfil(order_id: int) -> None:
+    job = current_job()
+    child = reserve.using(parent_id=job.job_id)
+    job.transactional_step("reserve", lambda conn: child.using(conn=conn).enqueue(order_id).job_id)
+    children = job.wait_for_children()
+    if job.step("check", lambda: any(child.outcome != "acked" for child in children)):
+        job.step("refund", lambda: payments.refund(order_id))
+        raise DeadLetter("refunded")
+    job.step("ship", lambda: warehouse.ship(order_id))
+"""
 
 
 @pytest.mark.parametrize("outage", [0, 19, 20])
@@ -90,7 +105,7 @@ def test_a_redriven_child_does_not_ship_a_refunded_order(client, in_stock):
         "payments": SimpleNamespace(refund=lambda _: effects.append("refund")),
         "warehouse": SimpleNamespace(ship=lambda _: effects.append("ship")),
     }
-    exec(code("docs/howto/trees.md#Compensate for a failed child", "python"), app)
+    exec(COMPENSATING_PARENT, app)
     tasks.create_queues()
     job = app["fulfil"].enqueue(7)
     drain(client, tasks)
@@ -99,3 +114,21 @@ def test_a_redriven_child_does_not_ship_a_refunded_order(client, in_stock):
 
     expected = (["ship"], 1, "done") if in_stock else (["refund"], 2, "dead")
     assert (effects, len(reservations), job.status()) == expected
+
+
+def test_an_outage_of_ten_minutes_causes_no_refund(client, conn):
+    tasks = Tasks(client)
+    services = Mock(**{"ship.return_value": None, "reserve.side_effect": ConnectionError})
+    app = {"tasks": tasks, "current_job": current_job, "payments": services, "warehouse": services}
+    app["reserve"] = tasks.task("reserve")(lambda order: services.reserve(order))
+    exec(COMPENSATING_PARENT, app)
+    tasks.create_queues()
+    app["fulfil"].enqueue(7)
+    for seconds in range(0, 601, 20):
+        set_clock(conn, "clock_timestamp()", seconds)
+        drain(client, tasks)
+
+    services.reserve.side_effect = [None]
+    drain(client, tasks, with_scheduled=True, reraise=True)
+
+    assert (services.refund.call_count, services.ship.call_count) == (0, 1)

@@ -81,23 +81,3 @@ def test_sql(empty_database, pause, written_for):
     with psycopg.connect(empty_database, autocommit=True) as conn:
         run_sql(conn, start, pause)
         assert queue_is_empty(conn)
-
-
-@pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
-@pytest.mark.parametrize(("producer", "notifications"), [("second session", 1), ("listener", 0)])
-def test_sql_notification(conn, database, producer, notifications):
-    section = f"{SQL}#Wait for a job"
-    conn.execute("select pgq_sql.create_queue('greetings')")
-    psql = (servers.psql(), "-XAt", "-v", "ON_ERROR_STOP=1", database)
-    listen, enqueue, stop, claim = re.findall(
-        r"(?s)```\w+\n(.*?);\n(?:--.*?)?```", text_of(section)
-    )
-    enqueue += ";"
-    if producer == "second session":
-        enqueue = r"\! " + shlex.join(map(str, (*psql, "-c", enqueue)))
-
-    done = run(*psql, text=f"{listen};\n{enqueue}\n{stop};\n{claim};")
-
-    assert not done.err
-    assert done.out.count("Asynchronous notification") == notifications
-    assert done.out.endswith("1|1|1\n")

@@ -35,10 +35,14 @@ def greet() -> str:
 """
 
 
+def measure(batch):
+    return [len(job.payload) if job.payload else ValueError("no text") for job in batch]
+
+
 def test_handlers(client, conn, capsys):
     names = {"__name__": "jobs"}
     exec(code(HANDLERS, "python"), names)
-    handlers = names["HANDLERS"] | {"texts": BatchConsumer(names["measure"])}
+    handlers = names["HANDLERS"] | {"texts": BatchConsumer(measure)}
     conn.execute("create table events (at integer)")
     payloads = {
         "mails": [{"to": "ada"}],

@@ -12,7 +12,6 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, Client, Worker
 from pgq_sql.tasks import Tasks
-from support.pages import code
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
 from support.worker.workers import PROGRAM_TIMEOUT
 
@@ -82,15 +81,39 @@ def test_a_child_process_uses_the_workers_database(database, nowhere, monkeypatc
         assert worker.run(until_idle=True).acked == 1
 
 
-def test_the_guides_application_factory(client, database, tmp_path):
-    examples = code("docs/howto/connections.md#Application factories", "python")
-    for example in ("\n" + examples).split("\n# ")[1:]:
-        name, _, source = example.partition("\n")
-        (tmp_path / name).write_text(source)
-    command = code("docs/howto/connections.md#Application factories", "sh").split()[1:]
+JOBS = """
+from pgq_sql import Client
+from pgq_sql.tasks import Tasks
+
+tasks = Tasks(Client())
+
+@tasks.task
+def greet(to: str) -> None:
+    print("hello", to)
+"""
+WSGI = """
+import os
+
+from flask import Flask
+
+from jobs import tasks
+
+def create_app() -> Flask:
+    app = Flask(__name__)
+    app.config.from_prefixed_env()
+    os.environ["PGQ_DSN"] = app.config["DATABASE_URL"]
+    return app
+
+app = create_app()
+"""
+
+
+def test_an_application_factory_sets_the_dsn(client, database, tmp_path):
+    (tmp_path / "jobs.py").write_text(JOBS)
+    (tmp_path / "wsgi.py").write_text(WSGI)
     run_worker = partial(
         subprocess.run,
-        [sys.executable, "-m", "pgq_sql", *command, "--until-idle", "--processes=1"],
+        [sys.executable, "-m", "pgq_sql", "worker", "wsgi:tasks", "--until-idle", "--processes=1"],
         cwd=tmp_path,
         env=os.environ | {"FLASK_DATABASE_URL": database},
         capture_output=True,

@@ -1,8 +1,9 @@
-"""Extracts the applications from the guides to FastAPI and Flask, and runs them."""
+"""Runs the FastAPI example and the application of the guide to Flask."""
 
 import asyncio
 import importlib
 import logging
+import shutil
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -17,15 +18,15 @@ from pgq_sql import AsyncWorker, VersionMismatch
 from pgq_sql.testing import eager
 from support.install.install_methods import NEWEST
 from support.pages import code, queue_statements, set_clock, write_files
-from support.postgres.servers import wait_until
+from support.postgres.servers import ROOT, wait_until
 from support.worker.resources import WAIT_TIMEOUT, files, threads
 from support.worker.workers import kill
 
-FASTAPI, FLASK = "docs/howto/fastapi.md", "docs/howto/flask.md"
+FASTAPI, FLASK = ROOT / "examples/fastapi", "docs/howto/flask.md"
 ORDER = "/orders?email=ada@example.com"
 STATUS = "/orders/1/receipt?email=ada@example.com"
 TABLE = "create table orders (id serial primary key, email text, receipt text, job_id bigint)"
-QUEUES = ";".join(queue_statements(FASTAPI))
+QUEUES = ";".join(queue_statements("examples/fastapi/migrations/versions/install_queue.py"))
 
 
 class Tasks:
@@ -82,7 +83,7 @@ class TestFastApi:
     @pytest.fixture
     def app(self, database, tmp_path, monkeypatch):
         """The module of the application."""
-        write_files(FASTAPI, tmp_path)
+        shutil.copytree(FASTAPI, tmp_path, dirs_exist_ok=True)
         monkeypatch.syspath_prepend(tmp_path)
         monkeypatch.setenv("PGQ_DSN", database)
         module = importlib.import_module("app")

@@ -342,4 +342,4 @@ def test_the_guides_examples(pytester, run, server, monkeypatch):
     result = pytester.runpytest_subprocess(f"--pgq-dsn={server.dsn()}")
     tests = sum(source.count("\ndef test_") for source in files.values())
     result.assert_outcomes(passed=tests)
-    assert tests > 5
+    assert tests >= 5

@@ -1,0 +1,140 @@
+"""The recipe for webhooks keeps the order, limits each tenant and disables a failing endpoint."""
+
+import importlib
+import json
+import shlex
+import subprocess
+import sys
+
+import httpx2
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from pgq_sql.testing import drain
+from support.pages import code, queue_is_empty, set_clock, write_files
+
+PAGE = "docs/howto/webhooks.md"
+QUEUES = ["default", "webhooks.*"]
+
+
+class Receivers:
+    """The endpoints. `failures` has the number of requests that each of them still rejects."""
+
+    def __init__(self):
+        self.requests = []
+        self.failures = {}
+
+    def answer(self, request):
+        endpoint = int(request.url.path[1:])
+        self.requests.append((endpoint, json.loads(request.content)["n"]))
+        if self.failures.get(endpoint):
+            self.failures[endpoint] -= 1
+            return httpx2.Response(503)
+        return httpx2.Response(200)
+
+    def events_of(self, endpoint):
+        return [event for receiver, event in self.requests if receiver == endpoint]
+
+
+@pytest.fixture
+def receivers(monkeypatch):
+    receivers = Receivers()
+    with httpx2.Client(transport=httpx2.MockTransport(receivers.answer)) as http:
+        monkeypatch.setattr(httpx2, "post", http.post)
+        yield receivers
+
+
+@pytest.fixture
+def app(conn, database, tmp_path, monkeypatch):
+    """The guide's module, with the tenants 1 and 2 and the endpoints 1 to 3."""
+    conn.execute(code(PAGE, "sql"))
+    conn.execute(
+        "insert into endpoints select n, 'https://example.com/' || n from generate_series(1, 3) n"
+    )
+    write_files(PAGE, tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setenv("PGQ_DSN", database)
+    module = importlib.import_module("webhooks")
+    with module.client:
+        module.tasks.create_queues()
+        module.add_tenant(1)
+        module.add_tenant(2)
+        yield module
+    del sys.modules["webhooks"]
+
+
+def send(app, conn, *, tenant, endpoint, events):
+    for event in range(events):
+        app.send(conn, tenant, endpoint, {"n": event})
+
+
+def run_ready_jobs(app):
+    app.tasks.worker(QUEUES).run(until_idle=True)
+
+
+def test_a_failing_event_holds_only_the_later_ones_of_its_endpoint(app, conn, receivers):
+    set_clock(conn, "timestamptz '2040-01-01Z'", 0)
+    receivers.failures[1] = 1
+    send(app, conn, tenant=1, endpoint=1, events=10)
+    send(app, conn, tenant=1, endpoint=2, events=10)
+
+    drain(app.client, app.tasks, queues=QUEUES)
+    assert (receivers.events_of(1), receivers.events_of(2)) == ([0], [*range(10)])
+
+    set_clock(conn, "timestamptz '2040-01-01Z'", 10)
+    run_ready_jobs(app)
+    assert receivers.events_of(1) == [0, *range(10)]
+
+
+def test_the_endpoints_of_a_tenant_share_its_rate(app, conn, receivers):
+    set_clock(conn, "timestamptz '2040-01-01Z'", 0)
+    send(app, conn, tenant=1, endpoint=1, events=51)
+    send(app, conn, tenant=1, endpoint=2, events=51)
+    send(app, conn, tenant=2, endpoint=3, events=5)
+
+    for seconds, of_first_tenant in (0, 100), (59, 100), (61, 102):
+        set_clock(conn, "timestamptz '2040-01-01Z'", seconds)
+        drain(app.client, app.tasks, queues=QUEUES)
+
+        assert len(receivers.events_of(1) + receivers.events_of(2)) == of_first_tenant
+        assert receivers.events_of(3) == [*range(5)]
+
+
+def test_no_event_follows_the_final_failure(app, conn, receivers):
+    receivers.failures[1] = 25
+    send(app, conn, tenant=1, endpoint=1, events=3)
+    send(app, conn, tenant=1, endpoint=2, events=1)
+
+    # Without the queue `default`, the follow-up job is late.
+    drain(app.client, app.tasks, queues=["webhooks.*"], with_scheduled=True)
+    run_ready_jobs(app)
+
+    assert (receivers.events_of(1), receivers.events_of(2)) == ([0] * 25, [0])
+    assert conn.execute("select id from endpoints where not enabled").fetchall() == [(1,)]
+    assert queue_is_empty(conn)
+
+
+def test_the_commands_work_with_the_capabilities_that_the_page_names(
+    app, conn, role, tmp_path, monkeypatch
+):
+    migrate, worker = (
+        [sys.executable, "-m", "pgq_sql", *shlex.split(line)[1:]]
+        for line in code(PAGE, "sh").splitlines()
+    )
+    # A URL without a scheme fails before any request.
+    conn.execute("update endpoints set url = ''; grant select, update on endpoints to public")
+    app.client.alter_queue("webhooks.1", max_attempts=1)
+    send(app, conn, tenant=1, endpoint=1, events=2)
+
+    subprocess.run(migrate, cwd=tmp_path, timeout=60, check=True)
+    dsn = role()
+    for capability in "worker", "control":
+        conn.execute(
+            "select pgq_sql.grant_access(%s, %s)", [conninfo_to_dict(dsn)["user"], capability]
+        )
+    monkeypatch.setenv("PGQ_DSN", dsn)
+    subprocess.run([*worker, "--until-idle"], cwd=tmp_path, timeout=60, check=True)
+
+    assert conn.execute("select id from endpoints where not enabled").fetchall() == [(1,)]
+    assert conn.execute("select count(*) from pgq_sql.dead_jobs").fetchone() == (1,)
+    assert queue_is_empty(conn)
