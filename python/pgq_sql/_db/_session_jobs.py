@@ -37,8 +37,11 @@ class _Watch:
         self.jobs: Jobs = {}
         self._pid = os.getpid()
         # The owner of a connection may still commit, or rolls back on purpose, as after a test.
-        self._warns = not isinstance(bind_of(session), Connection)
-        listen(session, "after_commit", self._after_commit)
+        self._owns_connection = not isinstance(bind_of(session), Connection)
+        if self._owns_connection:
+            # A commit that fails raises its own error, and the caller may repeat the work.
+            listen(session, "before_commit", self._on_commit)
+            listen(session, "after_commit", self._on_commit)  # the flush may have added jobs
         listen(session, "after_rollback", self._after_rollback)
         listen(session, "after_transaction_end", self._after_end)
         finalize(session, self._discard, "garbage-collected").atexit = False
@@ -46,7 +49,7 @@ class _Watch:
     def add(self, session: Any, descriptions: set[str]) -> None:
         self.jobs.setdefault(id(session.get_nested_transaction()), set()).update(descriptions)
 
-    def _after_commit(self, session: Any) -> None:
+    def _on_commit(self, session: Any) -> None:
         if not session.in_nested_transaction():  # the release of a savepoint also sends this event
             self.jobs.clear()
 
@@ -62,7 +65,7 @@ class _Watch:
     def _discard(self, cause: str) -> None:
         lost, self.jobs = sorted(set().union(*self.jobs.values())), {}
         # A forked child has only a copy of a transaction, which its parent may have committed.
-        if lost and self._warns and os.getpid() == self._pid:
+        if lost and self._owns_connection and os.getpid() == self._pid:
             log.warning(
                 "a SQLAlchemy session was %s without a commit, which discarded the jobs of %s."
                 " Commit after the enqueue, or call rollback() if the jobs must not run",

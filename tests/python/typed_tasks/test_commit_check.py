@@ -1,6 +1,7 @@
 """A job is not done while its task's enqueue on the default connection is uncommitted."""
 
 import asyncio
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import partial
 
@@ -9,6 +10,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 from sqlalchemy import create_engine, text
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
@@ -107,6 +109,40 @@ def test_closing_a_connection_is_no_rollback(client, conn, database, session, ki
         def charge():
             receipt.enqueue()
             getattr(closed if end == "close" else given, end)()
+
+        job = start(tasks, charge)
+        tasks.worker(["q"]).run(until_idle=True)
+        assert outcome(client, conn, job) == expected
+
+
+def test_a_task_may_repeat_a_failed_commit(client, conn, session, caplog):
+    conn.execute("create table number (n integer unique deferrable initially deferred)")
+    tasks, receipt = define(client, lambda: session)
+
+    def charge():
+        for second in 1, 2:
+            with suppress(IntegrityError), session():
+                session.execute(text("insert into number values (1), (:n)"), {"n": second})
+                receipt.enqueue()
+                session.commit()
+
+    job = start(tasks, charge)
+    tasks.worker(["q"]).run(until_idle=True)
+    assert outcome(client, conn, job) == ("done", 1)
+    assert "without a commit" not in caplog.text
+
+
+@pytest.mark.parametrize(("end", "expected"), [("close", ("dead", 0)), ("commit", ("done", 1))])
+def test_a_session_cannot_commit_for_its_connection(client, conn, session, end, expected):
+    with session.get_bind().connect() as connection:
+        connection.begin()
+        joined = Session(connection)
+        tasks, receipt = define(client, lambda: joined)
+
+        def charge():
+            receipt.enqueue()
+            joined.commit()
+            getattr(connection, end)()
 
         job = start(tasks, charge)
         tasks.worker(["q"]).run(until_idle=True)
