@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import logging
 import random
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -16,11 +15,12 @@ from typing import Any, NamedTuple
 
 import pgq_sql  # its attributes import the worker on first use
 
+from .._loggers import safe_logger
 from . import _unsupported, exceptions
 from ._copies import CopiedForJobs
 from ._request import JobRun, NextRun, Request, aware, delay_until
 
-log = logging.getLogger("pgq_sql.worker")
+log = safe_logger("pgq_sql.worker")
 
 _requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
 """The running tasks of this thread or coroutine. The last is the innermost."""

@@ -1,14 +1,14 @@
 """Finds the job that has a task's id."""
 
-import logging
 import re
 from contextlib import suppress
 
 from .. import Client, JobState, QueueNotFound
+from .._loggers import safe_logger
 from ..tasks import Tasks
 from . import _stored
 
-log = logging.getLogger("pgq_sql.client")
+log = safe_logger("pgq_sql.client")
 
 _LETTER = "pgq_sql.dead-letter.v1"
 

@@ -610,3 +610,19 @@ class TestReadOfTheRetryState:
             )
         # The median leaves out new connections and the preparation of statements.
         assert median(after - before for before, after in pairwise(totals)) == 2, str(trips)
+
+
+def test_a_log_handler_that_raises_does_not_cancel_a_retry(client, tasks, app, monkeypatch):
+    broken = logging.Handler()  # its `emit` raises
+    monkeypatch.setattr(logging.getLogger("pgq_sql.worker"), "handlers", [broken])
+
+    @app.task(bind=True)
+    def send(self):
+        if not self.request.retries:
+            self.retry(countdown=0, throw=False)
+            raise ValueError
+        return "sent"
+
+    handle = send.delay()
+    drain(client, tasks)
+    assert handle.result == "sent"
