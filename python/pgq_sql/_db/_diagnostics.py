@@ -18,13 +18,18 @@ _NON_ASCII = re.compile(r"[^\x00-\x7f]")
 _NOT_IN_EUC_JP = frozenset("\xa2\xa3\xa5\xa6\xac\u2016\u203e\u2212\u301c")
 
 
+def codec_of(encoding: str) -> str:
+    """Return Python's name for a server encoding. SQL_ASCII is read as UTF-8."""
+    return encoding.replace("SQL_ASCII", "UTF8").replace("WIN", "cp").replace("KOI8", "koi8_")
+
+
 def can_store(text: str, encoding: str) -> bool:
     """Whether the server is certain to accept a text. In an EUC encoding, it accepts more."""
     if text.isascii() or encoding in ("UTF8", "SQL_ASCII"):
         return True
     if encoding == "EUC_JIS_2004" or (encoding == "EUC_JP" and _NOT_IN_EUC_JP & set(text)):
         return False
-    codec = encoding.replace("WIN", "cp").replace("KOI8", "koi8_")
+    codec = codec_of(encoding)
     try:
         # Python's EUC_KR spells a missing syllable with eight bytes, and the server does not.
         return all(len(character.encode(codec)) < 8 for character in set(text))

@@ -54,7 +54,7 @@ def _timestamp(data: bytes) -> datetime:
         return EARLIEST if microseconds < 0 else LATEST
 
 
-def loaders(loads: Loads) -> Loaders:
+def loaders(loads: Loads, codec: str = "utf-8") -> Loaders:
     """Return the loaders to register on a client's cursors."""
 
     class JsonLoader(Loader):
@@ -65,7 +65,7 @@ def loaders(loads: Loads) -> Loaders:
             stored = bytes(data)[1:]
             # An exception would discard the other jobs, which are already claimed or deleted.
             try:
-                text = stored.decode()
+                text = stored.decode(codec)
             except UnicodeDecodeError as error:
                 return Unreadable(stored.decode("ascii", "backslashreplace"), error)
             try:
@@ -76,10 +76,13 @@ def loaders(loads: Loads) -> Loaders:
     return [(types["jsonb"].oid, JsonLoader), (types["timestamptz"].oid, TimestampLoader)]
 
 
-class LenientTextLoader(Loader):
-    """Loads UTF-8. Invalid bytes, which a SQL_ASCII database can hold, become U+FFFD."""
+def text_loader(codec: str) -> type[Loader]:
+    """Return a loader for text, in which bytes without a Unicode equivalent become U+FFFD."""
 
-    format = Format.BINARY
+    class TextLoader(Loader):
+        format = Format.BINARY
 
-    def load(self, data: Buffer) -> str:
-        return str(data, "utf-8", "replace")
+        def load(self, data: Buffer) -> str:
+            return str(data, codec, "replace")
+
+    return TextLoader

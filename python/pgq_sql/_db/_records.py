@@ -1,8 +1,8 @@
 """A form of call that depends on neither the driver nor `client_encoding`.
 
 Arguments are sent as ASCII text and cast by the server. Each row is returned as a record in
-PostgreSQL's binary format, whose text the server converts to UTF-8. The record travels as
-hexadecimal text, because pg8000 misreads a bytea if `bytea_output` is `escape`.
+PostgreSQL's binary format, with the name of its encoding. The record travels as hexadecimal text,
+because pg8000 misreads a bytea if `bytea_output` is `escape`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from base64 import b64encode
 from binascii import a2b_hex
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 from typing import Any
 
 import psycopg
@@ -23,8 +23,9 @@ from psycopg.pq import Format
 
 from ._arrays import interval_literal, with_literals
 from ._conninfo import AnyConnection
+from ._diagnostics import codec_of
 from ._json import Loads
-from ._loaders import LenientTextLoader, loaders
+from ._loaders import loaders, text_loader
 
 Texts = dict[str, str | None]
 
@@ -32,17 +33,18 @@ ARGUMENT_OR_PERCENT = re.compile(r"%(?:\((\w+)\)s|%)")
 
 # record_send converts text to client_encoding. The columns before and after it change that setting
 # and restore it, so neither the driver nor a pooler sees a change. OFFSET 0 makes the server
-# evaluate the subquery's row first. SQL_ASCII has nothing to convert, and asking for UTF8 would let
-# one job with invalid bytes fail every claim.
+# evaluate the subquery's row first. The client decodes the text, because one job with a byte that
+# the server cannot convert would fail every claim. Only the server has the mappings of EUC.
 _AS_RECORDS = """\
 select
   case when client <> wanted then pg_catalog.set_config('client_encoding', wanted, true) end,
   pg_catalog.encode(pg_catalog.record_send(r), 'hex'),
-  case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end
+  case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end,
+  pg_catalog.encode(pg_catalog.textsend(wanted), 'hex')
 from (
   select r, pg_catalog.pg_client_encoding()::text as client,
-    case pg_catalog.getdatabaseencoding() when 'SQL_ASCII' then 'SQL_ASCII'
-      else 'UTF8' end as wanted
+    case when pg_catalog.starts_with(pg_catalog.getdatabaseencoding(), 'EUC') then 'UTF8'
+      else pg_catalog.getdatabaseencoding()::text end as wanted
   from ({call}) r offset 0) s"""
 
 ENCODING_QUERY = "select name from pg_catalog.current_setting('server_encoding') name"
@@ -107,16 +109,10 @@ def _text(transformer: abc.Transformer, value: object) -> str | None:
 
 
 class Reader:
-    """Reads the result of a statement from `as_records`. It is a psycopg adaptation context."""
-
-    connection = None
+    """Reads the result of a statement from `as_records`."""
 
     def __init__(self, loads: Loads) -> None:
-        self.adapters = AdaptersMap(psycopg.adapters)
-        for name in ("text", "name", "varchar"):
-            self.adapters.register_loader(name, LenientTextLoader)
-        for oid, loader in loaders(loads):
-            self.adapters.register_loader(oid, loader)
+        self._context_for = cache(partial(_Context, loads))
 
     def rows(self, fetched: Sequence[Any]) -> list[tuple[Any, ...]]:
         """Return the rows of the original statement."""
@@ -124,5 +120,23 @@ class Reader:
 
     def row_maker(self, _cursor: object = None) -> Callable[[Sequence[Any]], tuple[Any, ...]]:
         """Return a function that reads the rows of one result. This is a psycopg row factory."""
-        loader = Transformer(self).get_loader(types["record"].oid, Format.BINARY)
-        return lambda row: tuple(loader.load(a2b_hex(row[1])))
+
+        @cache
+        def loader_for(encoding: str | bytes) -> abc.Loader:
+            context = self._context_for(codec_of(a2b_hex(encoding).decode()))
+            return Transformer(context).get_loader(types["record"].oid, Format.BINARY)
+
+        return lambda row: tuple(loader_for(row[3]).load(a2b_hex(row[1])))
+
+
+class _Context:
+    """A psycopg adaptation context for text in one codec."""
+
+    connection = None
+
+    def __init__(self, loads: Loads, codec: str) -> None:
+        self.adapters = AdaptersMap(psycopg.adapters)
+        for name in ("text", "name", "varchar"):
+            self.adapters.register_loader(name, text_loader(codec))
+        for oid, loader in loaders(loads, codec):
+            self.adapters.register_loader(oid, loader)

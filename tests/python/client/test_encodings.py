@@ -13,7 +13,7 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
-from pgq_sql._db._diagnostics import can_store
+from pgq_sql._db._diagnostics import can_store, codec_of
 from pgq_sql.celery import App
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
@@ -24,6 +24,8 @@ from support.worker.workers import Record
 
 # Text that each encoding can store.
 NATIVE = {"UTF8": "ä日", "SQL_ASCII": "ä日", "LATIN1": "äÿ", "WIN1252": "ä€", "EUC_JP": "日本"}
+# Bytes that each encoding accepts but cannot convert to UTF8.
+UNDECODABLE = {"SQL_ASCII": b"\xe4", "WIN1252": b"\x81"}
 UNICODE = ("UTF8", "SQL_ASCII")
 
 
@@ -175,9 +177,9 @@ def test_payload_is_stored_unchanged_or_rejected(dsn, queue, encoding, dumps):
 
 @pytest.mark.parametrize("run", [run_worker, drain])
 def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encoding, run):
-    if encoding != "SQL_ASCII":
-        pytest.skip("the server converts the text")
-    raw = "convert_from('\\xe4', 'SQL_ASCII')"
+    if encoding not in UNDECODABLE:
+        pytest.skip("all stored text has a Unicode equivalent, or the server converts it")
+    raw = f"convert_from('\\x{UNDECODABLE[encoding].hex()}', '{encoding}')"
     with psycopg.connect(dsn) as other:
         ((bad,),) = other.execute(f"select job_id from pgq_sql.enqueue('{queue}', to_jsonb({raw}))")
         other.execute(f"select from pgq_sql.enqueue('{queue}', '1', group_key => {raw})")
@@ -185,7 +187,8 @@ def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encodin
     seen = Record()
     assert run(client, {queue: seen}).acked == 2
     assert {(job.payload, job.group_key) for job in seen.jobs} == {(1, "\ufffd"), (text, None)}
-    assert client.get_job(bad).payload.text == '"\\xe4"'
+    escapes = UNDECODABLE[encoding].decode("ascii", "backslashreplace")
+    assert client.get_job(bad).payload.text == f'"{escapes}"'
     assert "cannot decode the payload" in client.get_job(bad).last_error
 
 
@@ -217,6 +220,7 @@ def test_the_server_accepts_what_is_not_escaped(conn, charset):
         if can_store(character, charset):
             assert code is not None, ascii(character)
             assert returned == character
+            assert charset.startswith("EUC") or code.decode(codec_of(charset)) == character
         else:
             assert code is None or charset.startswith("EUC")
 
