@@ -4,11 +4,13 @@ import logging
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import threading
 import time
 from logging.handlers import RotatingFileHandler
+from textwrap import dedent
 
 import pytest
 
@@ -88,9 +90,125 @@ def run_command(client, database, tmp_path):
     return run
 
 
+PROGRAM = """
+import io, logging, logging.handlers, os, sys
+from pathlib import Path
+from pgq_sql import Client, Worker
+
+log = logging.getLogger("app")
+{code}
+if __name__ == "__main__":
+    {main}
+    assert Worker(Client(), dict(q=handle), processes=1).run(until_idle=True).acked == 1
+"""
+
+
+@pytest.fixture
+def run_program(client, database, tmp_path):
+    """A function that runs one job with the function `handle` of `code`, after the line `main`."""
+
+    def run(code, *, main="pass", stdout=subprocess.PIPE):
+        (tmp_path / "app.py").write_text(PROGRAM.format(code=dedent(code), main=main))
+        client.enqueue("q", max_attempts=1)
+        finished = subprocess.run(
+            [sys.executable, "app.py"],
+            cwd=tmp_path,
+            env=os.environ | {"PGQ_DSN": database},
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=PROGRAM_TIMEOUT,
+            check=False,
+        )
+        assert finished.returncode == 0, finished.stderr
+        return finished
+
+    return run
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems may not lock a pipe")
 def test_long_lines_stay_whole_on_a_pipe(run_command):
     run_command("", together=2, size=20_000)
+
+
+@pytest.mark.parametrize("size", [50, 20_000])
+def test_a_printed_line_is_written_at_once(run_program, size):
+    # A datagram socket keeps the bounds of each write.
+    reader, writer = socket.socketpair(type=socket.SOCK_DGRAM)
+    with reader, writer:
+        if size > writer.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF):
+            pytest.skip("the system has no datagrams of this size")
+        run_program(f"def handle(job): print('a', 'x' * {size})", stdout=writer)
+        assert reader.recv(2 * size) == b"a " + b"x" * size + b"\n"
+
+
+def test_the_application_can_wrap_stdout_anew(run_program):
+    code = """
+        sys.stdout = io.TextIOWrapper(sys.stdout.buffer, "utf-8")
+        def handle(job): print(sys.stderr.mode)
+    """
+    assert run_program(code).stdout == "w\n"
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems may not lock a pipe")
+def test_a_process_that_hangs_in_its_turn_at_the_pipe_does_not_stop_a_child(run_program):
+    code = """
+        def handle(job):
+            for n in range(1000):
+                print(n)
+    """
+    finished = run_program(code, main="os.lockf(1, os.F_LOCK, 0)")
+    assert finished.stdout.split() == [str(n) for n in range(1000)]
+
+
+@pytest.mark.parametrize(
+    ("base", "method", "argument"),
+    [("RotatingFileHandler", "emit", "'log'"), ("QueueHandler", "prepare", "Writer()")],
+)
+def test_a_mask_in_a_method_of_a_subclass_holds(run_program, tmp_path, base, method, argument):
+    code = f"""
+        class Writer:
+            def put_nowait(self, record):
+                Path("log").write_text(record.getMessage() + "\\n")
+        class Masking(logging.handlers.{base}):
+            def {method}(self, record):
+                record.args = ("***",)
+                return super().{method}(record)
+        log.addHandler(Masking({argument}))
+        def handle(job): log.error("key=%s", "secret")
+    """
+    run_program(code)
+    assert (tmp_path / "log").read_text() == "key=***\n"
+
+
+def test_a_fork_of_a_task_does_not_write_what_only_the_parent_can_mask(run_program):
+    code = """
+        def handle(job):
+            if not (pid := os.fork()):
+                log.error("key=%s", "secret")
+                os._exit(0)
+            os.waitpid(pid, 0)
+    """
+    main = "logging.basicConfig(); logging.root.handlers[0].addFilter(lambda record: False)"
+    stderr = run_program(code, main=main).stderr
+    assert "key=secret" not in stderr
+    assert "a fork lacks the parent's log masks" in stderr
+
+
+def test_a_child_that_logs_at_import_does_not_rotate_a_file_that_is_due(run_program, tmp_path):
+    code = """
+        file = logging.handlers.TimedRotatingFileHandler("log", when="midnight")
+        log.addHandler(file)
+        log.error("imported as %s", __name__)
+        def handle(job): log.error("handled")
+    """
+    # The parent wrote its last line on the previous day.
+    main = "file.rolloverAt -= 86400; os.utime('log', (file.rolloverAt - 1,) * 2)"
+    run_program(code, main=main)
+    assert [path.read_text() for path in sorted(tmp_path.glob("log*"))] == [
+        "imported as __mp_main__\nhandled\n",
+        "imported as __main__\n",
+    ]
 
 
 def test_a_rotating_file_of_the_import_loses_no_line(run_command, tmp_path):

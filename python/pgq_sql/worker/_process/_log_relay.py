@@ -40,18 +40,21 @@ def serve_logs(channel: Channel, handlers: Mapping[int, logging.Handler]) -> Non
 class FinishedLine(logging.Formatter):
     """Replaces a log handler's formatter for a record that the child has formatted."""
 
-    def __init__(self, line: str, replaced: logging.Formatter | None) -> None:
-        self.line, self.replaced = line, replaced
+    def __init__(self, line: str, fields: object, replaced: logging.Formatter | None) -> None:
+        self.line, self.fields, self.replaced = line, fields, replaced
 
-    def format(self, record: logging.LogRecord) -> str:  # noqa: ARG002
-        return self.line
+    def format(self, record: logging.LogRecord) -> str:
+        if vars(record) == self.fields:
+            return self.line
+        # The `emit` or `prepare` of a subclass has changed the record, perhaps to mask it.
+        return (self.replaced or logging.Formatter()).format(record)
 
 
 def _write(handler: logging.Handler, record: logging.LogRecord, line: str) -> None:
     handler.acquire()  # other threads must not emit with this formatter
     formatter = handler.formatter
     try:
-        handler.setFormatter(FinishedLine(line, formatter))
+        handler.setFormatter(FinishedLine(line, vars(record).copy(), formatter))
         handler.emit(record)
     finally:
         handler.setFormatter(formatter)
@@ -86,10 +89,10 @@ class Relay(logging.Handler):
     """Stands for a log handler of the parent. The child's `copy` of that filters and formats."""
 
     def __init__(
-        self, sender: Sender, key: int, level: int, copy: logging.Handler | None = None
+        self, sender: Sender, key: int, level: int, copy: logging.Handler | None, masks: list[str]
     ) -> None:
         super().__init__(level)
-        self._sender, self._key, self._copy = sender, key, copy
+        self._sender, self._key, self._copy, self._masks = sender, key, copy, masks
         if copy:
             self.addFilter(copy)
             copy.close()  # it would keep a rotated file on the disk
@@ -101,7 +104,9 @@ class Relay(logging.Handler):
                 formats = self if self.formatter else self._copy
                 line = formats.format(record) if formats else None
                 self._sender.send(self._key, _fields(record), line)
-            elif fallback := self._copy or logging.lastResort:  # a task's fork has no channel
+            elif self._masks and not self._copy:  # a task's fork has no channel
+                raise RuntimeError("a fork lacks the parent's log masks. Set up logging at import")
+            elif fallback := self._copy or logging.lastResort:
                 fallback.emit(record)
 
 
