@@ -193,7 +193,7 @@ def test_second_signal(client, database, conn):
     assert states(conn) == [("running", 1)]
 
 
-def test_second_signal_interrupts_a_handler_that_blocks_the_loop(client, database):
+def test_second_signal_interrupts_a_handler_that_blocks_the_loop(client, database, caplog):
     reached = []
 
     async def handle(_):
@@ -203,7 +203,10 @@ def test_second_signal_interrupts_a_handler_that_blocks_the_loop(client, databas
 
     client.enqueue("q")
     report = asyncio.run(AsyncWorker(AsyncClient(database), {"q": handle}).run(signals=True))
-    assert (reached, report) == ([1], Report(claimed=1, left=1))
+    assert reached == [1]
+    # The dispatcher can be in the middle of a turn, and then still sends the release.
+    assert report in (Report(claimed=1, left=1), Report(claimed=1, released=1))
+    assert "will be retried" not in caplog.text
 
 
 def test_signal_just_before_the_sleep(client, conn, monkeypatch):

@@ -42,7 +42,7 @@ class AsyncRunner:
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
         # The tasks that are running a handler, including abandoned ones.
-        self._running: set[asyncio.Task[Any]] = set()
+        self._running: dict[asyncio.Task[Any], HandlerCall] = {}
 
     def start(self, events: RunnerEvents) -> Self:
         """Set the receiver of this runner's events."""
@@ -72,13 +72,15 @@ class AsyncRunner:
 
     def interrupt(self) -> None:
         """Cancel the handler that is blocking the loop, if any. Call this in a signal handler."""
-        if asyncio.current_task(self._loop) in self._running:
+        if (task := asyncio.current_task(self._loop)) in self._running:
+            # The dispatcher may still send this settlement, which must not use an attempt.
+            self._running[task].cancelled = True
             raise asyncio.CancelledError
 
     async def wait_closed(self, timeout: float) -> None:
         """Wait up to `timeout` seconds for the remaining tasks."""
         self._wanted = 0
-        if tasks := self._tasks | self._running:
+        if tasks := self._tasks.union(self._running):
             await asyncio.wait(tasks, timeout=timeout)
 
     def _check_loop(self, now: float) -> float:
@@ -132,7 +134,7 @@ class AsyncRunner:
         if task is None or (call := self._events.start_next()) is None:
             return
         call.executor = task
-        self._running.add(task)
+        self._running[task] = call
         current_call.set(call)
         events = self._events
         try:
@@ -146,7 +148,7 @@ class AsyncRunner:
                 )
             finally:
                 call.executor = None
-                self._running.remove(task)
+                del self._running[task]
             events.finished(call, settlements)
         except GeneratorExit:
             raise  # the loop was closed, and Python is deleting this task
