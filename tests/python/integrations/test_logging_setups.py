@@ -92,13 +92,21 @@ def test_masks_from_the_import_the_lifespan_and_the_task_hold(run_masking_app, t
     assert (tmp_path / "log").read_text() == (tmp_path / "late").read_text() == "key=***\n" * 4
 
 
+def test_a_formatter_that_only_the_parent_has_applies_with_the_childs_masks(run_masking_app):
+    finished = run_masking_app(
+        "class Loud(logging.Formatter):\n"
+        "    def format(self, record): return record.getMessage().upper()\n"
+        "stream.setFormatter(Loud())"
+    )
+    assert (finished.returncode, finished.stderr) == (0, "KEY=***\n" * 4)
+
+
 @pytest.mark.parametrize(
     ("code", "lacking"),
     [
         ("logging.getLogger('new').addFilter(mask)", "filter mask of the logger new"),
         ("file.addFilter(mask)", "filter mask of the RotatingFileHandler of the logger file"),
         ("stream.filters = [mask_pin]", "filter mask_pin of the StreamHandler"),
-        ("stream.setFormatter(MaskingFormatter())", "formatter MaskingFormatter of the Stream"),
         ("logging.setLogRecordFactory(make_record)", "record factory make_record"),
     ],
 )

@@ -7,7 +7,7 @@ import sys
 
 from support.postgres.servers import ROOT
 
-CONNECTION_EVENTS = "before_cursor_execute commit rollback savepoint release_savepoint"
+SESSION_EVENTS = "before_commit after_commit after_rollback after_transaction_end"
 ALLOWED = {
     "Alembic, without an import": {
         "listener after_parent_attach on Table",
@@ -16,16 +16,10 @@ ALLOWED = {
     },
     "import": {
         "fork handler of pgq_sql._db._fork",
-        "listener after_begin on Session",
-        "listener after_transaction_create on Session",
         "logger pgq_sql.client: filters",
     },
     "enqueue": set(),
-    "enqueue in a session": {
-        "listener reset on Pool",
-        "listener rollback_savepoint on one Connection",
-        *(f"listener {name} on one Connection" for name in CONNECTION_EVENTS.split()),
-    },
+    "enqueue in a session": {f"listener {name} on one Session" for name in SESSION_EVENTS.split()},
     "a worker that has ended": {
         "fork handler of pgq_sql.worker._host._exit",
         "fork handler of pgq_sql.worker._host._signals",
