@@ -67,5 +67,7 @@ def _is_outdated(job: HeldJob) -> bool:
 
 
 def _with_client(job: HeldJob, client: object) -> dict[str, Any]:
-    values = {one.name: getattr(job, one.name) for one in fields(job)}
+    from ..worker._internal import stored_field
+
+    values = {one.name: stored_field(job, one.name) for one in fields(job)}
     return values | {"_context": values["_context"]._replace(client=client)}

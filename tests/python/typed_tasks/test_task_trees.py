@@ -12,6 +12,7 @@ import psycopg
 import pytest
 
 from pgq_sql import (
+    AsyncClient,
     Child,
     Client,
     DeadLetter,
@@ -337,3 +338,32 @@ def test_a_failed_child_stops_its_tree_until_the_redrive(client, form):
     client.redrive(queue=QUEUE)
     drain(client, own)
     assert ran == ["a", "b", "b", "c"]
+
+
+@pytest.mark.parametrize("is_async", [False, True], ids=["Worker", "AsyncWorker"])
+@pytest.mark.parametrize("get_job", [current_job, async_current_job])
+def test_getting_the_job_is_no_read_of_its_children(client, database, get_job, is_async):
+    """Only a task that reads `job.children` runs again after each of its fast children."""
+    async_client = AsyncClient(database)
+    own, runs = Tasks(client, async_client), []
+    client.create_queue("parts")
+
+    @own.task(queue=QUEUE)
+    def add_fast_child() -> None:
+        runs.append(get_job().job_id)
+        if len(runs) < 5:
+            client.enqueue("parts", parent_id=runs[0])
+            (child,) = client.claim("parts", "other")
+            client.ack(child.job_id, child.token)
+
+    async def run_async():
+        async with async_client:
+            await own.async_worker().run(until_idle=True)
+
+    add_fast_child.enqueue()
+    if is_async:
+        asyncio.run(run_async())
+    else:
+        own.worker().run(until_idle=True)
+
+    assert len(runs) == 2
