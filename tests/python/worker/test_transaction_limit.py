@@ -10,6 +10,7 @@ from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Client, Consumer, Worker
 from pgq_sql.worker._runtime import _transaction_slots
+from support.postgres.servers import wait_until
 from support.worker.workers import WAIT_TIMEOUT
 
 
@@ -124,6 +125,38 @@ def test_a_transaction_can_wait_for_a_job_that_needs_one(client):
 
 
 @pytest.mark.usefixtures("one_slot")
+@pytest.mark.usefixtures("one_slot")
+def test_jobs_do_not_collect_behind_the_limit_and_then_exceed_their_rate(client):
+    client.create_queue("limited", rate_limit=1, rate_interval=timedelta(milliseconds=100))
+    client.create_queue("plain")
+    enqueue(client, 1)
+    started, plain_ran, waiting = [], threading.Event(), []
+
+    def occupy(job):
+        with job.transaction():
+            client.enqueue_many("limited", [{}] * 6)
+            wait_until(lambda: started)
+            client.enqueue("plain", delay=timedelta(seconds=1))
+            assert plain_ran.wait(WAIT_TIMEOUT)
+            waiting.extend(started)
+
+    def call(job):
+        started.append(job.job_id)
+        with job.transaction():
+            pass
+
+    worker = Worker(client, {"q": occupy, "limited": call, "plain": lambda _: plain_ran.set()})
+    thread = threading.Thread(target=worker.run)
+    thread.start()
+    try:
+        wait_until(lambda: len(started) == 6 and waiting)
+    finally:
+        worker.stop()
+        thread.join()
+    # On a busy machine, another claim can precede the wait of the first job.
+    assert len(waiting) <= 3
+
+
 def test_a_pool_replaces_the_limit(client, database):
     enqueue(client, 2)
     both = threading.Barrier(2)

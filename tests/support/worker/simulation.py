@@ -13,6 +13,7 @@ from pgq_sql.worker._core._messages import Poll
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
 from pgq_sql.worker._runtime._timings import Timings
+from pgq_sql.worker._runtime._transaction_slots import TransactionSlots
 
 ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))
 DUE_SOON = 60.0
@@ -125,7 +126,9 @@ class SimulatedWorker:
 
     def __init__(self, server, queues, slots):
         options = SimpleNamespace(poll_interval=timedelta(seconds=5), timings=Timings())
-        self.queues = Queues(dict.fromkeys(queues, Consumer(print)), options)
+        self.queues = Queues(
+            dict.fromkeys(queues, Consumer(print)), options, TransactionSlots(print)
+        )
         self.free_since = 0.0
         self._server, self._free = server, slots
         self._settlements = []

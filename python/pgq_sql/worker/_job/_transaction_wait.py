@@ -25,7 +25,7 @@ class TransactionSlot:
 
     def __init__(self, jobs: Sequence[HeldJob]) -> None:
         self._jobs, self._context = jobs, context_of(jobs[0])
-        self._request = SlotRequest(self._counts)
+        self._request = SlotRequest(jobs[0].queue, self._counts)
         self._slots: TransactionSlots | None = None
 
     def __enter__(self) -> TransactionSlot:
