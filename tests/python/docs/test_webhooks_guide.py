@@ -55,7 +55,7 @@ def app(conn, database, tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setenv("PGQ_DSN", database)
     module = importlib.import_module("webhooks")
-    with module.client:
+    with module.tasks.get_client():
         module.tasks.create_queues()
         module.add_tenant(1)
         module.add_tenant(2)
@@ -78,7 +78,7 @@ def test_a_failing_event_holds_only_the_later_ones_of_its_endpoint(app, conn, re
     send(app, conn, tenant=1, endpoint=1, events=10)
     send(app, conn, tenant=1, endpoint=2, events=10)
 
-    drain(app.client, app.tasks, queues=QUEUES)
+    drain(app.tasks.get_client(), app.tasks, queues=QUEUES)
     assert (receivers.events_of(1), receivers.events_of(2)) == ([0], [*range(10)])
 
     set_clock(conn, "timestamptz '2040-01-01Z'", 10)
@@ -94,7 +94,7 @@ def test_the_endpoints_of_a_tenant_share_its_rate(app, conn, receivers):
 
     for seconds, of_first_tenant in (0, 100), (59, 100), (61, 102):
         set_clock(conn, "timestamptz '2040-01-01Z'", seconds)
-        drain(app.client, app.tasks, queues=QUEUES)
+        drain(app.tasks.get_client(), app.tasks, queues=QUEUES)
 
         assert len(receivers.events_of(1) + receivers.events_of(2)) == of_first_tenant
         assert receivers.events_of(3) == [*range(5)]
@@ -106,7 +106,7 @@ def test_no_event_follows_the_final_failure(app, conn, receivers):
     send(app, conn, tenant=1, endpoint=2, events=1)
 
     # Without the queue `default`, the follow-up job is late.
-    drain(app.client, app.tasks, queues=["webhooks.*"], with_scheduled=True)
+    drain(app.tasks.get_client(), app.tasks, queues=["webhooks.*"], with_scheduled=True)
     run_ready_jobs(app)
 
     assert (receivers.events_of(1), receivers.events_of(2)) == ([0] * 25, [0])
@@ -123,7 +123,7 @@ def test_the_commands_work_with_the_capabilities_that_the_page_names(
     )
     # A URL without a scheme fails before any request.
     conn.execute("update endpoints set url = ''; grant select, update on endpoints to public")
-    app.client.alter_queue("webhooks.1", max_attempts=1)
+    app.tasks.get_client().alter_queue("webhooks.1", max_attempts=1)
     send(app, conn, tenant=1, endpoint=1, events=2)
 
     subprocess.run(migrate, cwd=tmp_path, timeout=60, check=True)
