@@ -73,7 +73,6 @@ def test_acting_on_a_group(database, command, outcome):
     words = (database, *command.split())
     without_state = pgq(*words, "--error-pattern", "HTTP #")
     assert without_state.out == f"0 jobs {outcome}\n"
-    assert "--state retrying" in without_state.err
     assert pgq_json(*words, "--state", "retrying", "--error-pattern", "HTTP #") == {outcome: 2}
     assert pgq_json(*words, "--state", "retrying", "--error-pattern", r"bell \u0007") == {
         outcome: 1

@@ -20,8 +20,8 @@ def after_fast_jobs(monkeypatch):
     """Workers begin with a very high rate, and keep it until they release jobs."""
     init = Prefetch.__init__
 
-    def fast(self, limit):
-        init(self, limit)
+    def fast(self, limit, **options):
+        init(self, limit, **options)
         self._rate = 1e6
 
     monkeypatch.setattr(Prefetch, "__init__", fast)
@@ -97,8 +97,8 @@ def test_a_start_wakes_a_dispatcher_that_waits_for_room(client, database, monkey
     init, wait, wake = Prefetch.__init__, Bell.wait, ThreadRunner.wake
     pending = []
 
-    def after_a_release(self, limit):
-        init(self, limit)
+    def after_a_release(self, limit, **options):
+        init(self, limit, **options)
         self.take_all()
 
     def start_handlers_and_wait(self, seconds):
