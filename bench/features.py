@@ -2,7 +2,7 @@
 
 Each figure is one run in a new database, and includes the start of Python for a command. The last
 column shows work that grows faster than the input: the time per job at the largest size, divided by
-that at a tenth of it.
+that at a tenth of it. A preview, restore or redrive handles only some of many dependents at once.
 """
 
 from __future__ import annotations
@@ -171,7 +171,7 @@ def supersede(db: Database, jobs: int) -> Ways:
     """Retry running jobs that have successors."""
     keys = ", dedup_key => i::text, dedup_mode => 'replace'"
     db.fill(jobs, keys)
-    until_done(lambda: db.sql("select job_id from claim('default', 'w', 1000)"))
+    until_done(lambda: db.sql("select job_id from claim('default', 'w', 1000, '1 hour')"))
     db.fill(jobs, keys)
     query = "select retry(job_id, token) from jobs where state = 'running'"
     return {"SQL": partial(db.sql, query)}
