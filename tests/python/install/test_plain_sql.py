@@ -98,15 +98,15 @@ def test_the_upgrade_has_only_the_changed_functions():
 def test_the_upgrade_warns_of_the_edits_that_it_keeps(previous):
     previous.execute("""
         alter function pgq_sql.child_results set jit = on;
-        drop function pgq_sql.pause_children;
+        drop function pgq_sql.test_routing;
         alter function pgq_sql.schema_version set jit = on""")
     notices = []
     previous.add_notice_handler(lambda notice: notices.append(notice.message_primary))
     previous.execute(UPGRADE)
     (warning,) = notices
-    assert "edited or dropped functions: child_results, pause_children." in warning
+    assert "edited or dropped functions: child_results, test_routing." in warning
     reported = column(previous, warning.partition("run: ")[2])
-    assert sorted(one.partition("(")[0] for one in reported) == ["child_results", "pause_children"]
+    assert sorted(one.partition("(")[0] for one in reported) == ["child_results", "test_routing"]
 
 
 @from_previous
