@@ -96,7 +96,8 @@ def test_each_metric_is_exported_once(client, database, tmp_path, setup):
     if setup == "collector":
         env["OWN_COLLECTOR"] = "1"
     client.enqueue_many("q", [1, 2, 3])
-    options = ["--max-jobs-per-process", "2", "--queue-metrics"]
+    # A prefetched job would be released and claimed again while its child is replaced.
+    options = ["--max-jobs-per-process", "2", "--queue-metrics", "--prefetch", "0"]
     with started(database, tmp_path, env, *options) as port:
         wait_until(lambda: 3 in scrape(port)["pgq_worker_jobs_total"], WAIT_TIMEOUT)
         found = scrape(port)
