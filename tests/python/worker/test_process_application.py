@@ -101,7 +101,9 @@ def test_an_exit_during_the_childs_import_fails_the_command(client, database, tm
 
 def run_with_limit(client, payloads, limit):
     client.enqueue_many("q", payloads)
-    worker = Worker(client, process_app.HANDLERS, processes=1, max_memory_per_process=limit)
+    worker = Worker(
+        client, process_app.HANDLERS, processes=1, max_memory_per_process=limit, prefetch=0
+    )
     assert worker.run(until_idle=True) == Report(claimed=len(payloads), acked=len(payloads))
 
 
