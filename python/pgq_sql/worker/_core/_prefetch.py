@@ -14,7 +14,8 @@ from ._messages import PREFETCH_BYTES
 PREFETCH_SECONDS = 0.05
 """Seconds of work to claim ahead of the handlers. A handler's crash expires these jobs' leases."""
 CHILDREN_PREFETCH_SECONDS = 0.2
-"""The same for child processes, whose crashes spare these jobs, and whose load delays a claim."""
+"""The same for a worker with child processes. It is longer because busy children slow down the
+parent's claims, and because a child's crash does not affect the jobs that the parent holds."""
 SMOOTHING_SECONDS = 0.04
 """The time constant of the moving averages. A burst runs with small claims for about this long."""
 
