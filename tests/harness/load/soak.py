@@ -33,10 +33,7 @@ DRAIN_SECONDS = 300
 
 PGQ = Path(sys.executable).with_name("pgq")
 # The queue's durations are on the fast clock, and those of the workers on the real one.
-QUEUE_OPTIONS = (
-    "--retry-for 1d --max-crashes 6 --keep-done 7d --keep-dead 7d"
-    f" --visibility-timeout {LEASE.total_seconds():.0f}s"
-)
+QUEUE_OPTIONS = f"--keep-dead 7d --visibility-timeout {LEASE.total_seconds():.0f}s"
 WORKER_OPTIONS = ("--metrics-port", "0", "--sweep-interval", "20s")
 PERMANENT_WORKERS = ("threads", "processes")
 HANGING_JOBS = 12

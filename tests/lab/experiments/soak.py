@@ -4,14 +4,15 @@ A producer enqueues 20 typed tasks a second, in one transaction. Three `pgq work
 them with the roles and options of the production guide. Two run throughout, one with threads and
 one with four child processes. The third, also with children, runs for 20 seconds every two minutes,
 and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1% let a lease expire.
-Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at `max_crashes`.
+Another 1.6% die and run `on_failure`: at once, at `max_attempts`, or at `max_crashes`.
 After the last sample, 12 more jobs exceed their timeout once. The logs of the two permanent workers
 must name each stopped or repeated attempt.
 
-The queue's clock advances a day in each minute, so the longest retention, 7 days, passes eight
-times in an hour. Unlike in the guide, `keep_dead` is 7 days, a lease lasts 15 real seconds, and
-workers sweep every 20 real seconds. Autovacuum has its defaults and runs in real time. The workload
-has no groups, dedup keys, trees or steps, so their tables stay empty.
+The queue's clock advances a day in each minute. Retries and history have their defaults. Dead jobs
+would stay until an operator deletes them, so `keep_dead` is 7 days. Because of the fast clock, a
+lease lasts 15 real seconds, and workers sweep every 20 real seconds. Autovacuum has its defaults
+and runs in real time. The workload has no groups, dedup keys, trees or steps, so their tables stay
+empty.
 
 The latencies are not a benchmark. On the fast clock, claims run maintenance more often, and each
 transaction of the producer commits late, so some jobs wait about a second. Unless the run simulates
@@ -32,9 +33,10 @@ it rises by no more than this from the middle third of the run to the last:
 | Private memory of each permanent worker, and of the largest child | Maximum | 2 MB |
 | Median and 95th percentile of the time from enqueue to start | Lower quartile | 45% |
 
-A figure that grows steadily from zero rises by 50%. A run much shorter than an hour fails, because
-the tables are still filling. The limit on memory applies to each process. A machine that loses a
-quarter of its speed raises the latencies by 33%, which their limit allows. Run nothing else on it.
+A figure that grows steadily from zero rises by 50%. A run much shorter than half an hour fails,
+because the tables are still filling. The limit on memory applies to each process. A machine that
+loses a quarter of its speed raises the latencies by 33%, which their limit allows. Run nothing else
+on it.
 
 The workers run with glibc's `MALLOC_MMAP_THRESHOLD_` at 1 MB. Without it, a threaded worker grows
 in occasional steps of 2 MB: Python reallocates its table of interned strings, and glibc keeps the
@@ -61,9 +63,9 @@ from lab.records import Figures, Outcome
 from support.postgres.servers import ROOT
 
 SUMMARY = """
-{jobs} jobs ran in {days on the queue's clock} days of an accelerated clock, without groups, dedup
-keys, trees or steps. In the middle and the last third of the run, the tables took
-{all tables, middle and last third}, and a threaded worker
+{jobs} jobs ran in {days on the queue's clock} days of an accelerated clock, with the default
+retries and history, and without groups, dedup keys, trees or steps. In the middle and the last
+third of the run, the tables took {all tables, middle and last third}, and a threaded worker
 {memory (threads), middle and last third}. The latency's median was
 {latency (median), middle and last third}, and its 95th percentile
 {latency (95th percentile), middle and last third}. The machine's median load average was
