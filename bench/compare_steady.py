@@ -24,8 +24,10 @@ from bench.harness.baseline import extract_package
 from bench.harness.delays import Delays
 from bench.harness.scenario import Round, shuffled
 from bench.harness.server import Connection, Server
-from bench.harness.task_queues import OURS, TaskLibrary, TaskQueue
+from bench.harness.task_queues import DEFAULT, TaskLibrary, TaskQueue
 
+TREE = replace(DEFAULT, queue_settings="")
+"""Its queue keeps no history, because the revisions may differ in the default."""
 SLICE_SECONDS = {10: 3, 50: 2, 200: 1}
 """The duration of a slice for each rate, in jobs per second."""
 SLICES = 4
@@ -110,11 +112,11 @@ def compare(
     slices = defaultdict[int, list[Slice]](list)
     # Processes differ in speed by a few percent, so each round starts new ones.
     for _ in range(rounds):
-        for rate, found in run_round([OURS, *others], workers, rates, delays):
+        for rate, found in run_round([TREE, *others], workers, rates, delays):
             slices[rate].append(found)
     for results in slices.values():
-        for figure in results[0][OURS]:
-            ours = [each[OURS][figure] for each in results]
+        for figure in results[0][TREE]:
+            ours = [each[TREE][figure] for each in results]
             for other in others:
                 theirs = [each[other][figure] for each in results]
                 low, ratio, high = quantiles(a / b for a, b in zip(ours, theirs, strict=True))
@@ -140,7 +142,7 @@ def main() -> None:
         for revision in options.revisions:
             root = Path(tempfile.mkdtemp(dir=folder))
             extract_package(root, revision)
-            others.append(replace(OURS, name=revision, root=root))
+            others.append(replace(TREE, name=revision, root=root))
         print("CPU time and calls are per job. CPU time and median latency (p50) are in ms.\n")
         print("| Workers | Figure at jobs/s | Against | Working tree | Other | Ratio | Quartiles |")
         print("|---:|---|---|---:|---:|---:|---|")

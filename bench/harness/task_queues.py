@@ -52,9 +52,8 @@ class TaskLibrary:
     """A JSON object that replaces the short string in each call."""
 
 
-OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
-DEFAULT = replace(OURS, queue_settings=DEFAULTS)
-TASK_OPTIONS = replace(OURS, name="task options", backlog=15_000, has_options=True)
+DEFAULT = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000, queue_settings=DEFAULTS)
+TASK_OPTIONS = replace(DEFAULT, name="task options", backlog=15_000, has_options=True)
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
 DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)
 PROCRASTINATE = TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000)
@@ -85,7 +84,7 @@ def peer_versions() -> dict[str, str]:
 
 def available() -> list[TaskLibrary]:
     """Return pgq_sql and the peers that can run on this machine."""
-    return [OURS, *(peer for peer in PEERS if peer.name in peer_versions())]
+    return [DEFAULT, *(peer for peer in PEERS if peer.name in peer_versions())]
 
 
 class TaskQueue:
@@ -118,7 +117,7 @@ class TaskQueue:
         else:
             schema = (
                 our_schema(library.queue_settings, root=library.root)
-                if library.distribution == OURS.distribution
+                if library.distribution == DEFAULT.distribution
                 else ""
             )
             self.database = stack.enter_context(server.database(schema))

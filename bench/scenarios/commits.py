@@ -23,7 +23,7 @@ from bench.harness.delays import Delays
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import ROOT, TIMEOUT, Server, temporary_cluster, wait_until
 from bench.harness.standby import synchronous_standby
-from bench.harness.task_queues import DEFAULT, OURS, OVERRIDES, PROCRASTINATE, available
+from bench.harness.task_queues import DEFAULT, OVERRIDES, PROCRASTINATE, available
 from bench.harness.worker_command import WorkerCommand
 from bench.scenarios.commands import FLAGS
 
@@ -174,7 +174,7 @@ def measure(setup: Setup, commit_ms: int, _: Server, scale: float) -> Round:
             # The control comes first, because contention makes the workers poll for a while.
             figures = application.measure(CONTROL, SHORT)
             conn.execute(_for_each_queue(setup, "alter_queue", "notify => true").encode())
-            figures |= application.measure(OURS.name, LONG)
+            figures |= application.measure(DEFAULT.name, LONG)
         if setup is README:
             verify_receipts(database)
         return figures
@@ -231,7 +231,7 @@ def _workers(setup: Setup, database: Server) -> Iterator[None]:
 
 
 def _row(work: str, figure: str, target: float | None = None) -> Row:
-    ours, control = f"{OURS.name}, {figure}", f"{CONTROL}, {figure}"
+    ours, control = f"{DEFAULT.name}, {figure}", f"{CONTROL}, {figure}"
     is_time = figure != RATE
     return Row(work, ours, control, target, "ms" if is_time else RATE, lower_is_better=is_time)
 

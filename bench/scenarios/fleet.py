@@ -22,7 +22,7 @@ from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import ROOT, TIMEOUT, Server, wait_until
 from bench.harness.steady_load import random_times
 from bench.harness.task_apps.times import create_times
-from bench.harness.task_queues import OURS, OVERRIDES, PROCRASTINATE, TaskLibrary, available
+from bench.harness.task_queues import DEFAULT, OVERRIDES, PROCRASTINATE, TaskLibrary, available
 from bench.harness.worker_command import WorkerCommand
 
 SIZES = (1, 4, 16, 32)
@@ -120,7 +120,7 @@ class Fleet:
 def _schema(library: TaskLibrary) -> str:
     if library is PROCRASTINATE:
         return distribution(library.name).locate_file("procrastinate/sql/schema.sql").read_text()
-    queues = "".join(f"select pgq_sql.create_queue('{name}', keep_done => '0');" for name in QUEUES)
+    queues = "".join(f"select pgq_sql.create_queue('{name}');" for name in QUEUES)
     return (library.root / "sql/pgq_sql.sql").read_text() + queues
 
 
@@ -131,7 +131,7 @@ def work(load: Load, size: int, figure: str) -> str:
 
 def measure(server: Server, scale: float) -> Round:
     """Return each library's figures for each load and number of workers."""
-    libraries = [each for each in available() if each in (OURS, PROCRASTINATE)]
+    libraries = [each for each in available() if each in (DEFAULT, PROCRASTINATE)]
     seconds, result = SECONDS * scale, {}
     for size in SIZES:
         with ExitStack() as stack:
@@ -147,7 +147,7 @@ def measure(server: Server, scale: float) -> Round:
 
 
 ROWS = [
-    Row(name, f"{OURS.name}, {name}", f"{PROCRASTINATE.name}, {name}")
+    Row(name, f"{DEFAULT.name}, {name}", f"{PROCRASTINATE.name}, {name}")
     for name in (work(load, n, figure) for figure in (CPU, WAIT) for load in LOADS for n in SIZES)
 ]
 SCENARIOS = [Scenario("fleet", measure, ROWS, unit="ms", lower_is_better=True, long=True)]

@@ -17,7 +17,7 @@ from bench.harness import steady_load
 from bench.harness.cpu_time import cpu_seconds_with_descendants
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server
-from bench.harness.task_queues import CELERY, DEFAULT, OURS, PROCRASTINATE, TaskQueue, available
+from bench.harness.task_queues import CELERY, DEFAULT, PROCRASTINATE, TaskQueue, available
 
 SIZES = {"60 bytes": 60, "2 kB": 2000, "20 kB": 20_000}
 RATE, SECONDS = 50, 3
@@ -80,7 +80,7 @@ def measure(server: Server, scale: float) -> Round:
 ROWS = [
     Row(
         f"{label}: {figure}",
-        f"{OURS.name}, {label}: {figure}",
+        f"{DEFAULT.name}, {label}: {figure}",
         f"{peer.name}, {label}: {figure}",
         unit="bytes/job" if figure == WAL else "ms/job",
     )

@@ -24,7 +24,7 @@ from statistics import quantiles
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 from bench.harness.task_queues import (
-    OURS,
+    DEFAULT,
     PEERS,
     TASK_OPTIONS,
     TaskLibrary,
@@ -127,7 +127,7 @@ def _latency(server: Server, library: TaskLibrary, scale: float) -> Round:
 
 
 def _rows(work: str) -> list[Row]:
-    variants = {work: OURS, f"{work}, task options": TASK_OPTIONS}
+    variants = {work: DEFAULT, f"{work}, task options": TASK_OPTIONS}
     return [Row(label, ours.name, peer.name) for label, ours in variants.items() for peer in PEERS]
 
 
@@ -140,7 +140,7 @@ SCENARIOS = [
         [
             Row(
                 f"{OFFERED}: {work}",
-                f"{OURS.name}, {figure}",
+                f"{DEFAULT.name}, {figure}",
                 f"{peer.name}, {figure}",
                 unit=unit,
                 lower_is_better=figure != "rate",

@@ -249,7 +249,7 @@ def test_failed_worker_fails_the_run(bench_server):
 def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
     monkeypatch.setattr(task_queues, "TIMEOUT", 0)
     with ExitStack() as stack:
-        queue = task_queues.TaskQueue(stack, bench_server, task_queues.OURS, jobs=1)
+        queue = task_queues.TaskQueue(stack, bench_server, task_queues.DEFAULT, jobs=1)
         with pytest.raises(RuntimeError, match="pgq_sql did not finish its jobs"):
             queue.wait_until_finished(1)
 
