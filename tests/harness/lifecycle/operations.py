@@ -350,8 +350,9 @@ def replace(cell):
     if cell.feature.due(cell.now) > cell.now:
         cell.expected.run_at = cell.feature.due(cell.now)
     if cell.feature.waits or cell.expected.failed_at:
-        # The job is due at once. The holder of a group's slot keeps its position.
-        cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else cell.now
+        # The job is due at once. It keeps its position if it was due, or holds a group's slot.
+        due = min(cell.expected.run_at or cell.now, cell.now)
+        cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else due
     if options["dedup_mode"] == "replace":
         cell.expected.enqueued_at = cell.now
     if "depends_on" in options:
