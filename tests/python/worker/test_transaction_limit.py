@@ -125,7 +125,6 @@ def test_a_transaction_can_wait_for_a_job_that_needs_one(client):
 
 
 @pytest.mark.usefixtures("one_slot")
-@pytest.mark.usefixtures("one_slot")
 def test_jobs_do_not_collect_behind_the_limit_and_then_exceed_their_rate(client):
     client.create_queue("limited", rate_limit=1, rate_interval=timedelta(milliseconds=100))
     client.create_queue("plain")
