@@ -371,13 +371,14 @@ class Policy(Feature):
 
 
 class ExternalId(Feature):
-    """The id names the job while it is stored, and is free afterwards."""
+    """The id names the job while it is stored. It is free afterwards, and after a cancel."""
 
     def check(self, cell, expected):
         stored = cell.job() or cell.letter()
         found = cell.client.get_job_by_external_id(cell.q, "e")
         assert getattr(found, "job_id", None) == getattr(stored, "job_id", None)
-        assert cell.add("a", external_id="e") == ("existing" if stored else "inserted")
+        is_taken = stored and expected.fate != "cancelled"
+        assert cell.add("a", external_id="e") == ("existing" if is_taken else "inserted")
         if expected.fate == "dead":
             assert bool(cell.letter()) == ("dead_letter_queue" in self.queue)
 

@@ -83,7 +83,7 @@ BACKLOGS = {
     "keys": (
         "select enqueue('q', dedup_key => g::text, dedup_for => '1 s')"
         " from generate_series(1, 1100) g",
-        "dedup",
+        "dedup where sweep_at <= _now()",
     ),
     "unparks": (
         "insert into passed_over (queue_id, group_key) select 1, generate_series(1, 1100)",
@@ -107,6 +107,8 @@ def test_the_next_claim_continues_unfinished_work(db, task):
     assert scalar(db, f"select count(*) from {rest}") > 0
     db.execute(CLAIM)
     assert scalar(db, f"select count(*) from {rest}") == 0
+    # A claim that has spent a task's budget leaves it to the next one to find nothing.
+    db.execute(CLAIM)
     assert scalar(db, "select _next_maintenance_at(1)") > 0
 
 
