@@ -203,6 +203,8 @@ begin
     where q.current and not _is_subscriber()
       and (q.max_attempts, q.retry_backoff, q.retry_factor, q.retry_delay, q.retry_max_delay,
         q.retry_jitter) = (5, 'exponential', 2, '500 ms', '5 min', '[0.8,1.2]')
+      -- Of these settings, only retry_max_delay can be known to have been given.
+      and not exists (select from given_retry_limit g where g.version = q.version)
     order by q.name
   loop
     update queue q set current = false where q.version = settings.version;
@@ -223,6 +225,25 @@ begin
       'in more than a day: "%s". Those without max_crashes now have a limit of 6. To restore the '
       'retries, call alter_queue with max_attempts => 5 and retry_max_delay => ''5 min''',
       array_to_string(names, '", "')))::text, true);
+end $$;
+
+-- A keep_dead of forever no longer covers all jobs. This must precede the next statement, after
+-- which the queues that chose it look like those with the default.
+do $$
+declare
+  names constant text[] := array(
+    select q.name from queue q
+    where q.current and q.keep_dead >= _longest_duration() and not _is_subscriber()
+    order by q.name);
+begin
+  if names = '{}' then
+    return;
+  end if;
+  perform set_config('pgq_install.warnings', array_append(
+    current_setting('pgq_install.warnings')::text[],
+    format('these queues keep dead jobs forever, but from now on expired jobs and the dead jobs of '
+      'frequent schedules are deleted after 14 days: "%s". To keep those too, call alter_queue '
+      'with keep_dead => ''100 years''', array_to_string(names, '", "')))::text, true);
 end $$;
 
 -- The default of keep_dead was 14 days, which cannot be told from an equal explicit value. Only a

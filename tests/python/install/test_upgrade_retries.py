@@ -14,7 +14,8 @@ select create_queue('plain'), create_queue('explicit', max_attempts => 5, max_ru
 select pause_queue('explicit'), drop_queue('dropped');
 select create_queue('attempts', max_attempts => 3), create_queue('delay', retry_delay => '1 day'),
   create_queue('backoff', retry_backoff => 'fixed'), create_queue('factor', retry_factor => 3),
-  create_queue('jitter', retry_jitter => '[1,1]');
+  create_queue('jitter', retry_jitter => '[1,1]'),
+  create_queue('given', max_attempts => 5, retry_max_delay => '5 min');
 select create_queue(name, retry_delay => '1 day', retry_max_delay => name::interval)
 from unnest('{5min,1h,3h}'::text[]) name;
 select enqueue(queue) from queues"""
