@@ -56,8 +56,11 @@ begin
   update job j set payload = jsonb_set(j.payload, '{restore_data,on_dead}', '"cancel"')
   where j.id = any (waiting)
     and _is_dead_letter(j.payload) and j.payload #>> '{restore_data,on_dead}' = 'declared';
+  -- Only a cancelled job stores on_dead. That condition has an index, so the rows above are not
+  -- locked while all history is read.
   update done_job d set restore_data = d.restore_data || '{"on_dead": "cancel"}'
-  where d.restore_data ->> 'on_dead' = 'declared' and not _is_subscriber();
+  where d.outcome = 'cancelled' and d.restore_data ->> 'on_dead' = 'declared'
+    and not _is_subscriber();
   update done_job d
   set keep_until = greatest(d.done_at + (d.restore_data ->> 'keep_done')::interval, _now() + (
     select least(q.keep_dead, _longest_duration())
