@@ -12,6 +12,13 @@ begin
     {schedule_owner, comment}}');
 end $$;
 
+-- A keep_dead of forever is now the default, and no longer covers expired jobs and frequent ticks.
+-- A queue that chose it gets 100 years, which does. If the table below exists, the schema has been
+-- downgraded, and forever is more likely to be the default of this release.
+update queue q set keep_dead = interval '876600 hours'
+where q.current and q.keep_dead >= _longest_duration() and not _is_subscriber()
+  and to_regclass('imported_job') is null;
+
 -- A downgrade keeps this table for running calls, so it may exist.
 create table if not exists imported_job (
   queue_id bigint not null,
@@ -225,25 +232,6 @@ begin
       'in more than a day: "%s". Those without max_crashes now have a limit of 6. To restore the '
       'retries, call alter_queue with max_attempts => 5 and retry_max_delay => ''5 min''',
       array_to_string(names, '", "')))::text, true);
-end $$;
-
--- A keep_dead of forever no longer covers all jobs. This must precede the next statement, after
--- which the queues that chose it look like those with the default.
-do $$
-declare
-  names constant text[] := array(
-    select q.name from queue q
-    where q.current and q.keep_dead >= _longest_duration() and not _is_subscriber()
-    order by q.name);
-begin
-  if names = '{}' then
-    return;
-  end if;
-  perform set_config('pgq_install.warnings', array_append(
-    current_setting('pgq_install.warnings')::text[],
-    format('these queues keep dead jobs forever, but from now on expired jobs and the dead jobs of '
-      'frequent schedules are deleted after 14 days: "%s". To keep those too, call alter_queue '
-      'with keep_dead => ''100 years''', array_to_string(names, '", "')))::text, true);
 end $$;
 
 -- The default of keep_dead was 14 days, which cannot be told from an equal explicit value. Only a

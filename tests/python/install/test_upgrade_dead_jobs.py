@@ -43,21 +43,25 @@ def test_the_upgrade_changes_and_names_the_queues_with_14_days(database, conn, t
     assert [value(conn, "select payload from pop('q')") for _ in "12"] == ["dead", "cancelled"]
 
 
-def test_the_upgrade_names_the_queues_that_chose_forever(database, conn, tmp_path):
+def test_a_queue_that_chose_forever_still_keeps_its_expired_jobs(conn):
     conn.execute("select create_queue('audit', keep_dead => _longest_duration())")
     expire = "select enqueue('audit', %s, expires_in => '1 ms'), pg_sleep(0.01)"
     conn.execute(expire, ['"before"'])
     conn.execute("select claim('audit', 'w'), sweep()")
 
-    done = INSTALL_METHODS["alembic"].migrate(database, "0012", NEWEST, tmp_path)
-    assert 'are deleted after 14 days: "audit".' in done.err
-    conn.execute("select alter_queue('audit', keep_dead => '100 years')")
+    migrate(conn)
     conn.execute(expire, ['"after"'])
     conn.execute("select claim('audit', 'w'), sweep()")
     set_clock(conn, "clock_timestamp()", 15 * 86400)
     conn.execute("select sweep()")
     kept = "select payload from dead_jobs where queue = 'audit' order by job_id"
     assert column(conn, kept) == ["before", "after"]
+
+
+def test_a_second_upgrade_leaves_the_default_of_forever(conn):
+    for release in (NEWEST, "0012", NEWEST):
+        migrate(conn, release)
+    assert value(conn, "select keep_dead = _longest_duration() from queues where queue = 'q'")
 
 
 def test_a_stored_parent_still_runs_after_a_failure_and_a_redrive(conn):
