@@ -1,7 +1,8 @@
 """Six sessions call the API at random, and every job must be accounted for afterwards.
 
-Each payload is a unique number. A call that deletes a job counts it. Every other number must appear
-exactly once: in a live, dead or done job, or in a dead-letter queue.
+Each payload is a unique number. A call that deletes a job counts it, and so does the cancellation
+of a predecessor. Every other number must appear exactly once: in a live, dead or done job, or in a
+dead-letter queue.
 """
 
 from collections import Counter
@@ -13,6 +14,7 @@ import pytest
 from harness.load.random_calls import RandomCaller, run_callers
 from harness.races.interleaving import Stage
 from support.postgres.servers import wait_until
+from support.schema.injection import inject, wrap
 
 pytestmark = pytest.mark.slow
 
@@ -24,6 +26,7 @@ QUEUES = {
     "forwarding": "retry_delay => '0', max_attempts => 2, dead_letter_queue => 'dlq'",
     "transient": "expires_in => '300 ms'",
 }
+QUEUES |= {name: f"{QUEUES[name]}, keep_done => '0'" for name in QUEUES if name != "kept"}
 
 EXPECTED_ERRORS = {
     "JQ001",  # the queue "transient" was dropped
@@ -55,6 +58,9 @@ WEIGHTS = {
 def stage(database):
     with closing(Stage(database)) as stage:
         stage.fresh(*(f"create_queue('{name}', {options})" for name, options in QUEUES.items()))
+        stage.conn.execute("create table public.superseded (job_id bigint)")
+        record = "insert into public.superseded select unnest(result);"
+        inject(stage.conn, wrap("_cancel_superseded", after=record))
         yield stage
 
 
@@ -249,6 +255,9 @@ def test_every_job_is_accounted_for(stage, pool):
     committed = Counts()
     for actor in actors:
         committed.add(actor.committed)
+    committed.ended["superseded"] = stage.select(
+        "count(*) from public.superseded where job_id not in (select job_id from all_jobs)"
+    )
     assert [number for number, count in Counter(numbers).items() if count > 1] == []
     assert set(numbers) <= committed.accepted - committed.acked
     assert len(committed.accepted) - len(numbers) == committed.ended.total(), committed.ended

@@ -94,10 +94,11 @@ ROW_LIMITS = {
     "claim from groups again": 5100,
     "doctor": 5000,
     "list_jobs": 1000,
-    "sweep": 10_000,
+    "sweep": 10_100,
 }
-"""Exceptions to MAX_ROWS. A grouped claim examines up to 5,000 jobs for parking, doctor reads 1,000
-jobs per lane, and list_jobs reads a page of ids."""
+"""Exceptions to MAX_ROWS. For parking, a grouped claim examines up to 5,000 ready jobs and a sweep
+10,000, and both pass running jobs. doctor reads 1,000 jobs per lane, and list_jobs reads a page of
+ids."""
 PAGE_LIMITS = {
     "claim": 2000,
     "redrive_queue": 1500,
