@@ -15773,10 +15773,12 @@ begin
       _written_by_this_xact(j.xmin) as own_row,
       j.turn is not null and _needs_evaluation(j.linked, j.children) as flagged
     into parent
-    from job j where j.id = _attach_children.parent_id
+    from job j where j.id = _attach_children.parent_id and j.id <> all (ids)
     for key share;
     exit when found;
-    if _lost_or_gone(_attach_children.parent_id) = 'gone' then
+    -- An id that named no job may just have been given to a child, which would wait for itself.
+    if _attach_children.parent_id = any (ids) or _lost_or_gone(_attach_children.parent_id) = 'gone'
+    then
       raise exception 'parent_id is not a live job'
         using errcode = 'JQ003',
           detail = concat_ws(': ', _tree_node(), format('job %s', _attach_children.parent_id)),

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(134);
+select plan(136);
 
 -- Like take, but appends each parent's number of children.
 create function pg_temp.take_tree(n integer default 10, queue text default 'q')
@@ -418,6 +418,13 @@ select is((select count from sweep() where task = 'stranded'), 1::bigint,
   'sweep reports the stranded parent');
 select is(pg_temp.take_tree(), 'p:1', 'the parent runs');
 select is((select count(*) from link where job_id = 1), 0::bigint, 'the orphaned link is deleted');
+
+select throws_ok(
+  $$ select enqueue('q', parent_id => currval('job_id_seq') + 1) $$,
+  'JQ003', 'parent_id is not a live job', 'a job cannot be its own parent');
+select throws_ok(
+  $$ select enqueue_many('q', '{1,2}', parent_id => currval('job_id_seq') + 2) $$,
+  'JQ003', 'parent_id is not a live job', 'nor can a job of a batch');
 
 select * from finish();
 rollback;
