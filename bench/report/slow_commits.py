@@ -5,7 +5,7 @@ from __future__ import annotations
 from statistics import median
 
 from bench.harness.scenario import Round
-from bench.harness.task_queues import OURS
+from bench.harness.task_queues import DEFAULT
 from bench.report import tables
 from bench.report.results import Result, comparisons
 from bench.scenarios import commits
@@ -41,7 +41,7 @@ def _line(setup: commits.Setup, name: str, result: Result) -> str:
     else:
         closed_loop, *_ = comparisons({name: result})
         ratio = tables.marked_ratio(closed_loop)
-        pairs = zip(_figures(rounds, OURS.name), _figures(rounds, commits.CONTROL), strict=True)
+        pairs = zip(_figures(rounds, DEFAULT.name), _figures(rounds, commits.CONTROL), strict=True)
         rate, *others = (f"{ours} ({control})" for ours, control in pairs)
     return tables.cells(setup.label, rate, ratio, *others)
 
