@@ -1,7 +1,7 @@
--- Installs release 0012 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0013 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0012 or a later release.
+-- setting. It does nothing if the schema is already at 0013 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -147,7 +147,7 @@ begin
   perform set_config('pgq_install.warnings', '{}', true);
 end $$;
 
-set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011,0012}';
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007,0008,0009,0010,0011,0012,0013}';
 
 -- Compares the schema in pgq_install.schema with its version table and with the search_path of its
 -- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
@@ -232,7 +232,7 @@ set local pgq_install.added_functions = '{
 "_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
 "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
-"_advice_lock_key(text,bigint)", "_advice_observations()", "_advice_session_state()",
+"_advice_lock_key(text,bigint)", "_advice_session_state()",
 "_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
 "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
@@ -246,11 +246,12 @@ set local pgq_install.added_functions = '{
 "_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
-"_awaits_commit(queue)", "_backlog(bigint,integer,timestamp with time zone)",
-"_backlog_hint(bigint,text)",
+"_await_predecessor(bigint,bigint)", "_awaits_commit(queue)",
+"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
+"_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_move()",
 "_begin_sweep(text,integer)",
 "_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
 "_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
@@ -258,11 +259,12 @@ set local pgq_install.added_functions = '{
 "_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
 "_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
 "_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
-"_cancel_dependent(job,bigint)", "_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)",
-"_cancelled_by(jsonb)", "_cancelled_dependents(bigint[],integer)",
+"_cancel_dependent(job,bigint)", "_cancel_if_queued(bigint)", "_cancel_locked(bigint[])",
+"_cancel_subtree(bigint,boolean)", "_cancel_superseded(bigint[],text[])", "_cancelled_by(jsonb)",
+"_cancelled_dependents(bigint[],integer)", "_cancelled_for(bigint[])",
 "_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
-"_carry_crash_count(bigint,bigint)", "_ceil_to_ms(double precision)",
-"_change_dead_batch(text,jsonb,bigint[],boolean)",
+"_carry_crash_count(bigint,bigint)", "_cause_has_returned(bigint)", "_cause_kept_until(bigint)",
+"_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
 "_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
@@ -278,17 +280,20 @@ set local pgq_install.added_functions = '{
 "_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
 "_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
 "_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
-"_check_pattern(text)", "_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
+"_check_pattern(text)", "_check_period(text,interval)",
+"_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
 "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
+"_check_schedule_owner(schedule_declaration,jsonb)", "_check_schedule_record(jsonb)",
 "_check_schedule_runs(schedule,timestamp with time zone)",
 "_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
-"_check_step_record(jsonb)", "_check_task_counts(jsonb)", "_check_times(text,interval,text)",
-"_check_topic(text)",
+"_check_step_record(jsonb)", "_check_stranded_work(queue)", "_check_task_counts(jsonb)",
+"_check_times(text,interval,text)", "_check_topic(text)",
 "_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
 "_checked_request(job_request)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
 "_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
 "_claim_budget_rows()",
@@ -297,6 +302,8 @@ set local pgq_install.added_functions = '{
 "_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
 "_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
+"_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)",
+"_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
 "_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
 "_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
@@ -304,25 +311,30 @@ set local pgq_install.added_functions = '{
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
 "_commit_check_interval()", "_complete_request(queue,job_request)",
 "_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)",
-"_copy_errors(bigint,bigint)", "_cost_of_ending()",
+"_copy_errors(bigint,bigint)", "_cost_of_ending()", "_cost_of_review()",
+"_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)",
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
-"_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
-"_cron_next_in_zone(bigint[],text,timestamp with time zone)",
+"_crash_findings()", "_crash_limit(bigint)", "_crashes_until_isolated()",
+"_cron_days(bigint[],date)", "_cron_next_in_zone(bigint[],text,timestamp with time zone)",
 "_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
 "_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
 "_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
 "_death_findings()",
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_declaration_items(schedule_declaration,jsonb[],boolean)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
-"_defers_maintenance()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
-"_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
+"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_defer_reviews(bigint[])",
+"_deferred_link_flags()", "_defers_maintenance()", "_delete_dead_jobs(bigint[])",
+"_delete_done_job(bigint)", "_delete_dormant_schedules(text[])",
+"_delete_expired_history(regclass,date,integer)", "_delete_for_replace(bigint)",
+"_delete_history(regclass,date)", "_delete_links(bigint[])",
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
-"_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
+"_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
+"_drop_legacy_tables()", "_drop_queue(queue,boolean)",
 "_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
 "_earlier_version(text,text[],text[])", "_early_objects()", "_empty_legacy_tables()",
 "_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)",
@@ -330,11 +342,12 @@ set local pgq_install.added_functions = '{
 "_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
-"_evaluate_deps(bigint[])", "_evaluate_group_heads(queue,text[])",
-"_evaluate_lane_heads(bigint,integer)", "_excess_privileges()",
-"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
-"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
-"_expire_oldest_jobs(integer)",
+"_evaluate_dependencies(bigint[],bigint)", "_evaluate_deps(bigint[])",
+"_evaluate_group_heads(queue,text[])", "_evaluate_lane_heads(bigint,integer)",
+"_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
+"_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
+"_expected_indexes()", "_expire_in_batches(integer,integer)",
+"_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
 "_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
@@ -344,11 +357,13 @@ set local pgq_install.added_functions = '{
 "_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
-"_exported_jobs(bigint[],timestamp with time zone)", "_external_id_holder(bigint,text)",
+"_exported_jobs(bigint[],timestamp with time zone)", "_exported_schedules(bigint[])",
+"_external_id_holder(bigint,text)",
+"_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_failed_dependency(bigint,text)", "_failed_runs(bigint,integer,text)", "_failover_is_checked()",
 "_failure_hook(bigint,integer)", "_failure_of(bigint,bigint)", "_failure_threshold()",
-"_filter_direction(jsonb)", "_filter_ids(jsonb)", "_filter_run_time(jsonb)",
-"_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
+"_fatal_crash_error(bigint)", "_filter_direction(jsonb)", "_filter_ids(jsonb)",
+"_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
 "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
 "_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
 "_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
@@ -358,7 +373,8 @@ set local pgq_install.added_functions = '{
 "_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
 "_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
 "_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
-"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()", "_follow_up_request(jsonb)",
+"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()",
+"_follow_up_queues(bigint[],timestamp with time zone)", "_follow_up_request(jsonb)",
 "_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
 "_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
 "_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
@@ -369,28 +385,32 @@ set local pgq_install.added_functions = '{
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
+"_group_may_start(queue,text,timestamp with time zone,bigint)",
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_handle_failover()", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
-"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_other_privileges(oid)",
-"_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
-"_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_handle_failover()",
+"_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])",
+"_has_failed(job)", "_has_given_retry_limit(bigint)", "_has_group_limits(bigint)",
+"_has_initial_state(jsonb)", "_has_jobs()", "_has_late_jobs(bigint)", "_has_months(interval)",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
-"_has_started(bigint)",
+"_has_started(bigint)", "_has_succeeded(bigint)",
+"_has_successor(declared_schedule,timestamp with time zone)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
-"_history_findings()", "_history_indexes()", "_history_partitions()",
+"_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
 "_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
 "_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
 "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
-"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_queues()",
-"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
-"_index_findings()", "_index_history(regclass)", "_index_repair(text,text,text,text)",
-"_index_unused_history()", "_inherit_delay(job,interval,timestamp with time zone)",
-"_input_index(bigint,bigint[],integer[])",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
+"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
+"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
+"_index_repair(text,text,text,text)", "_index_unused_history()",
+"_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
 "_insert_restored_job(done_job)",
@@ -400,17 +420,19 @@ set local pgq_install.added_functions = '{
 "_irregular_history(bigint[],timestamp with time zone,integer)", "_is_ascending(bigint[])",
 "_is_dead_letter(jsonb)", "_is_declared_shared()",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
-"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
-"_is_maintained_by_others(bigint)", "_is_number_between(jsonb,numeric,numeric,boolean)",
+"_is_due_soon(timestamp with time zone,timestamp with time zone)",
+"_is_frequent(schedule,timestamp with time zone)", "_is_held_back(queue,text)",
+"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_key_held(bigint,text)",
+"_is_letter_link(boolean,text)", "_is_maintained_by_others(bigint)", "_is_moving()",
+"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_open_to_public()",
 "_is_outbox_job(integer,jsonb)", "_is_own_function(text)", "_is_parked(smallint)",
-"_is_paused(bigint,boolean)", "_is_plain_follow_up(jsonb)",
-"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_queue_pattern(text)",
-"_is_read_committed()", "_is_same_application(schedule_declaration,text,text[])",
-"_is_small_json(jsonb)", "_is_stop_announced(bigint,bigint)", "_is_subscriber()",
-"_is_superseded(bigint)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
-"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
-"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_paused(bigint,boolean)", "_is_paused_by_import(schedule)", "_is_plain_follow_up(jsonb)",
+"_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
+"_is_queue_pattern(text)", "_is_read_committed()", "_is_refunded(bigint,bigint)",
+"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
+"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
+"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
 "_is_valid_key(text)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
@@ -420,23 +442,26 @@ set local pgq_install.added_functions = '{
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
-"_job_timeout(job,bigint,interval)", "_job_updates()", "_job_writes()", "_jobs_checked_past_head()",
-"_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
-"_json_digest(jsonb)", "_json_field(text,jsonb)",
+"_job_timeout(job,bigint,interval)", "_job_writes()", "_jobs_checked_past_head()",
+"_jobs_to_import()", "_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])",
+"_json_bytes(jsonb)", "_json_digest(jsonb)", "_json_field(text,jsonb)",
 "_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
+"_keep_unwanted()", "_keep_without_cause(bigint)",
 "_keeps_position(job,job_request,timestamp with time zone)",
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
-"_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
-"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)",
+"_known_options()", "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)",
+"_lane_lock_key(bigint)", "_lane_sample_size()",
+"_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
-"_last_replacement(bigint,text)", "_latest_failures(bigint,integer)",
+"_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
 "_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
 "_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
-"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
+"_link_dependencies(bigint[],bigint[])", "_link_lock_key()",
+"_link_new_jobs(bigint[],bigint,bigint[],text,job)", "_link_predecessor(bigint,bigint,job_request)",
 "_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
 "_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
 "_live_state(job,timestamp with time zone)",
@@ -447,22 +472,29 @@ set local pgq_install.added_functions = '{
 "_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
 "_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
 "_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
-"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
-"_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
+"_lock_named_predecessor(bigint,bigint)", "_lock_oldest_dead_jobs(text,integer,bigint[])",
+"_lock_queue_table(boolean)",
+"_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)",
+"_locks_left()", "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
-"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
+"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_pausing(bigint)",
+"_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
-"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
-"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
-"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
-"_mean_failed_seconds(task_minute)", "_misfire_window(text,interval)",
-"_missing_follow_up_queues(integer)", "_missing_schedules(timestamp with time zone)",
-"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
-"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
-"_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
+"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
+"_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
+"_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
+"_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
+"_max_tested_buckets()", "_may_be_suspect(text)",
+"_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
+"_member_jobs(bigint[])", "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_missing_schedules(timestamp with time zone)", "_move_group_cursor(bigint,bigint,text)",
+"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
+"_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
 "_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
@@ -479,36 +511,42 @@ set local pgq_install.added_functions = '{
 "_open_write_budget()", "_option_keys()", "_order_candidates(bigint[],tid[],boolean)",
 "_outbox_attempts()", "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
-"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_dependents(bigint[])",
+"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
+"_park_blocked_groups(queue,integer,bigint,boolean)", "_park_dependents(bigint[])",
 "_park_group_backlog(queue,integer)",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
-"_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
-"_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)",
-"_pending_link_flags()", "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_parked_groups(queue,integer,timestamp with time zone)", "_parse_cron(text)",
+"_parse_cron_field(text,integer)", "_pass_to_predecessor(loose_end,bigint,boolean)",
+"_pause_end(bigint)", "_pause_sweeps(bigint,interval)", "_payload_bytes(jsonb,jsonb)",
+"_pending_cancellations(bigint)", "_pending_link_flags()",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
-"_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
-"_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
+"_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
+"_predecessor_mark()", "_predecessor_of(bigint,bigint,text)",
+"_prepare_claim(text,text,integer,interval,bigint)", "_prepare_first_registration()",
+"_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
 "_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
 "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
+"_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
 "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
-"_queue_tail(bigint,timestamp with time zone)", "_rank_lock_key(timestamp with time zone,integer)",
-"_read_dead_letter(bigint)", "_reader_findings()",
-"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_queue_tail(bigint,timestamp with time zone)", "_queues_to_export(text[])",
+"_rank_lock_key(timestamp with time zone,integer)", "_read_dead_letter(bigint)",
+"_reader_findings()", "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)", "_ready_jobs_go_first(bigint)",
-"_recent_history(bigint[],timestamp with time zone,integer)",
+"_recent_death_findings()", "_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
 "_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
-"_record_discarded_jobs(bigint[])", "_record_errors(bigint[],text[])",
-"_record_expiry_check(bigint,timestamp with time zone)",
+"_record_declarer(schedule_report,timestamp with time zone)", "_record_discarded_jobs(bigint[])",
+"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
 "_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
 "_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
 "_record_follow_up(bigint,bigint,text,bigint)",
@@ -522,7 +560,7 @@ set local pgq_install.added_functions = '{
 "_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
 "_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
 "_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
-"_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
+"_recovery_cursor_id(bigint)", "_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
@@ -541,20 +579,31 @@ set local pgq_install.added_functions = '{
 "_reserve_outbox_keys(queue,jsonb[])", "_reserve_writes(integer)",
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
-"_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
-"_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
-"_retry_for_option(jsonb)", "_retry_formula(double precision,double precision)",
+"_restart_period(declared_schedule,boolean,timestamp with time zone)",
+"_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
+"_restore_dependents(bigint[])", "_restore_links(bigint[])", "_restore_obstacle(done_job,bigint[])",
+"_restore_queue_lanes(bigint)", "_retry_error(bigint,timestamp with time zone,text)",
+"_retry_findings(bigint[])", "_retry_for_option(jsonb)",
+"_retry_formula(double precision,double precision)",
 "_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
-"_retry_unparks(bigint,integer)", "_retry_window_findings()", "_revoke_reads(regrole,text,text[])",
+"_retry_unparks(bigint,integer)", "_review_cancelled_job(bigint)",
+"_review_cancelled_jobs(bigint[],integer)", "_review_dependents(bigint[])",
+"_review_next_dependents(bigint,bigint,bigint)",
+"_review_schedule(declared_schedule,boolean,timestamp with time zone)",
+"_review_within_budget(bigint[])", "_revive_schedule(text)", "_revoke_reads(regrole,text,text[])",
 "_role_capabilities()", "_rollout_period()",
 "_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
+"_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)",
+"_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
 "_run_maintenance_steps(bigint,boolean,boolean)",
 "_run_time(timestamp with time zone,interval,timestamp with time zone)",
 "_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_sample_dead_by_error(text,bigint[],bigint[])", "_sample_pages(regclass)", "_sample_queues()",
 "_sample_retrying_by_error(bigint[])", "_sampling_lock_key(bigint)",
-"_scale_sample(bigint,bigint,bigint)", "_scan_dead_letters(bigint,integer)",
-"_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scale_sample(bigint,bigint,bigint)",
+"_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)",
+"_scan_dead_letters(bigint,integer)", "_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scan_in_turn(queue,integer,boolean,boolean,bigint)",
 "_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
 "_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
 "_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
@@ -574,6 +623,7 @@ set local pgq_install.added_functions = '{
 "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_set_write_limit(bigint)",
 "_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
+"_settle_crashes(bigint[],bigint[],text[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
@@ -584,13 +634,13 @@ set local pgq_install.added_functions = '{
 "_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
 "_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
 "_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)",
-"_starts_with_expired_job(bigint,timestamp with time zone)", "_state_names()",
-"_step_failure_value(step_failure)", "_step_findings(bigint[])", "_steps_digest(bigint)",
-"_still_matching(jsonb,bigint[])", "_storage_classes(boolean)", "_storage_findings()",
-"_store_side_options(bigint[],jsonb)", "_stored_by_task(bigint,text,integer)",
-"_stored_job(bigint,timestamp with time zone)", "_subscribers(text)",
-"_substate(bigint,timestamp with time zone)", "_substate_names()", "_subtree_ids(bigint[])",
-"_successor(bigint)",
+"_starts_with_blocked_groups(queue)", "_starts_with_expired_job(bigint,timestamp with time zone)",
+"_state_names()", "_step_failure_value(step_failure)", "_step_findings(bigint[])",
+"_steps_digest(bigint)", "_still_matching(jsonb,bigint[])", "_storage_classes(boolean)",
+"_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
+"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
+"_subtree_ids(bigint[])", "_successor(bigint)",
 "_sum_of_delays(text,double precision,double precision,double precision,double precision)",
 "_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
 "_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
@@ -612,35 +662,41 @@ set local pgq_install.added_functions = '{
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
 "_tracked_task(jsonb)", "_transfer_key(bigint,text,bigint)", "_tree_node()",
-"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)", "_try_advice_lock(bigint)",
-"_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)", "_try_lock_jobs(bigint[])",
-"_try_lock_queue_table()", "_try_lock_ready(tid[],integer,timestamp with time zone)",
-"_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
-"_turn_parked_dependency()", "_turn_parked_group()", "_turn_queued()", "_turn_unparked()",
-"_unambiguous_pattern(text,integer)", "_unblock_dead_jobs(bigint,integer)",
+"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)",
+"_trim_unswept_history(timestamp with time zone)", "_try_advice_lock(bigint)",
+"_try_history_lock()", "_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)",
+"_try_lock_jobs(bigint[])", "_try_lock_queue_table()",
+"_try_lock_ready(tid[],integer,timestamp with time zone)", "_try_share_limits(bigint)",
+"_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()", "_turn_parked_dependency()",
+"_turn_parked_group()", "_turn_queued()", "_turn_unparked()", "_unambiguous_pattern(text,integer)",
+"_unblock_dead_jobs(bigint,integer)", "_undo_crash(crash_count)",
 "_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
 "_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
-"_unwrap_dead_letter(bigint,bigint[])",
+"_unreported_declarers(declared_schedule)", "_until_cause_ends()",
+"_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
-"_waits_without_deadline(bigint,timestamp with time zone)", "_wake_groups(queue,text)",
-"_wake_job(bigint)", "_wake_postponed_jobs(bigint,text,timestamp with time zone)",
-"_wal_timeline()", "_warn_of_capped_delay(queue,interval,interval)",
-"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
-"_warn_of_follow_up_queue(text,text)", "_warn_of_months(text,interval,text)",
-"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
+"_waits_for_job(bigint,bigint)", "_waits_without_deadline(bigint,timestamp with time zone)",
+"_wake_groups(queue,text)", "_wake_job(bigint)",
+"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
+"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
+"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
+"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
-"_without_causes(text)", "_without_key(jsonb,text)", "_without_keys(jsonb,text[])",
-"_without_obstacles(bigint[],bigint[])", "_worker_findings()", "_writes_left()",
-"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
+"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
+"_write_limit_for(integer,bigint)", "_writes_left()", "_writes_until(bigint)",
+"_written_by_this_xact(xid)", "_yield_slot_to_children(bigint)",
+"_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
-"announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
-"cancel(bigint,boolean)", "cancel_tree(bigint)",
+"announce_stop(bigint[],bigint[])", "begin_action(text)", "begin_step(bigint,bigint)",
+"blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
 "change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
 "child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
 "claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
@@ -652,7 +708,7 @@ set local pgq_install.added_functions = '{
 "dead_letter_many(bigint[],bigint[],text[])",
 "declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
 "discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
-"drop_queue(text,boolean)",
+"drop_queue(text,boolean)", "end_action(text,text)",
 "enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
 "enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
 "enqueue_outbox(text,text,jsonb,jsonb,jsonb)", "enqueue_tree(jsonb,integer,integer)",
@@ -670,13 +726,15 @@ set local pgq_install.added_functions = '{
 "pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
 "pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
 "pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
-"pop(text,integer)", "promote(bigint)",
+"pop(text,integer)", "preview_cancel(bigint[])", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
-"purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
-"queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
-"redrive_queue(text,integer,boolean)", "release(bigint,bigint,interval)",
-"release_dedup_key(text,text)", "release_many(bigint[],bigint[],interval[])",
-"reopen_step(bigint,text)", "repair()",
+"purge_history(text,integer)", "purge_queue(text)", "queue_metrics()",
+"queue_series(text,interval,interval)", "queue_stats(text,integer)", "raise_epoch(bigint)",
+"redrive(bigint[],text,integer,boolean)", "redrive_queue(text,integer,boolean)",
+"release(bigint,bigint,interval)", "release_dedup_key(text,text)",
+"release_many(bigint[],bigint[],interval[])", "reopen_step(bigint,text)", "repair()",
+"report_outage(bigint[],bigint[])",
+"report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)",
 "report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
 "reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
 "rerun_for_children(bigint,bigint,bigint,bigint[])",
@@ -700,8 +758,9 @@ set local pgq_install.added_functions = '{
 
 set local pgq_install.other_functions = '{
 "_absent(bigint)", "_add_done_day(timestamp with time zone)", "_adopt(bigint[],bigint)",
-"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_advice_state()", "_ailing_schedules()",
-"_announce(bigint)", "_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_advice_observations()",
+"_advice_state()", "_ailing_schedules()", "_announce(bigint)",
+"_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
 "_at_hand(tid[],integer,timestamp with time zone)",
 "_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)",
 "_bury(bigint[],text,text[])", "_bury_expired(integer,boolean)", "_bury_orphans(bigint,integer)",
@@ -733,14 +792,15 @@ set local pgq_install.other_functions = '{
 "_give_key(bigint,text,bigint,timestamp with time zone,interval)",
 "_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
 "_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
-"_head_is_behind()", "_held_up(job)", "_hold_back(bigint[])", "_idle_key(bigint)",
-"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
+"_head_is_behind()", "_held_up(job)", "_history_partitions()", "_hold_back(bigint[])",
+"_idle_key(bigint)", "_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
+"_index_history(regclass)",
 "_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
 "_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
-"_jobs_within_bytes(text,integer,bigint)", "_judge(bigint[])", "_judge_groups(queue,text[])",
-"_keep(job[],text,bigint[],jsonb[])", "_keep_house(bigint)", "_lane_key(bigint)",
-"_lapsed(bigint,timestamp with time zone,bigint,integer)", "_let_go(bigint[])",
+"_job_updates()", "_jobs_within_bytes(text,integer,bigint)", "_judge(bigint[])",
+"_judge_groups(queue,text[])", "_keep(job[],text,bigint[],jsonb[])", "_keep_house(bigint)",
+"_lane_key(bigint)", "_lapsed(bigint,timestamp with time zone,bigint,integer)", "_let_go(bigint[])",
 "_let_in(queue,text,boolean,boolean)", "_line_up(queue,integer)",
 "_link(bigint[],bigint,bigint[],text,job)", "_link_key()", "_lock_in_order(bigint[],bigint[])",
 "_look_again(loose_end[])", "_look_ahead(bigint,integer)",
@@ -758,7 +818,8 @@ set local pgq_install.other_functions = '{
 "_repair_links(integer)", "_report(bigint[],text,jsonb[],text[])",
 "_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)",
 "_reserve_external_id(bigint,text)", "_resolve_dedup(queue,text,boolean,boolean)",
-"_restore_lanes()", "_revive(bigint[])", "_rotate_candidates(queue,integer,boolean,boolean)",
+"_restore_lanes()", "_retry_window_findings()", "_revive(bigint[])",
+"_rotate_candidates(queue,integer,boolean,boolean)",
 "_round_robin_candidates(queue,integer,boolean)", "_routes(text)", "_routines()",
 "_run_maintenance(bigint,boolean,boolean)",
 "_run_of_group(queue,text,timestamp with time zone,integer)",
@@ -786,28 +847,31 @@ set local pgq_install.added_relations = '{
 {crash_count,18850b8220bc757d9cde1bcf5443ead5}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
 {dead_job,74ac231cd47696cdab714c8e754402aa}, {dead_jobs,906b0ad34e4a5dd8b427a9926ef3b4f3},
 {dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
-{death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,8d8abe1c07b5052dd63295d951338080},
+{death_count,b7d035217419e862b8545de4f1bdca52},
+{declared_schedule,291d7109a6d0b2988bc769c044aa27e6}, {dedup,8d8abe1c07b5052dd63295d951338080},
 {dedup_keys,4fa57ed1bd6d762ebae8185003b4d1fb}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
 {done_job,3390fc5e8e96bdfba158fd16f1fcbd51}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
 {done_job_forever,8bcaac69db0fec88ed8d1d4316b088b2},
 {done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,e653a1916ce07d3bc5fb27ed70b75447},
-{epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
-{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
+{dormant_schedules,01db1f9304cfd569f5c94eb561fbb02b}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
+{failure_hook,86e9eb242d092ba06eaa7ca02e061711}, {follow_up,4b8047672119c9ac311c3665cbec92e6},
+{given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,f5a7980c8686708a4b1d502b5f8945db},
 {import_id,4c575e94f922c8f3db8a2f786ac008ed}, {import_line,1174dc0ffde7ff3fad0bfee80b40d01a},
-{job,59bed876c67481e7c657b09d7fc54943}, {job_count,b077a13a62b12163c1133d7a3fb0bab1},
-{job_error,870ceb8e74e2eea71853a2c19c13cd1d}, {job_errors,c18f6a4319fa316b6801b6719d1da9df},
-{job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd}, {job_id_seq,d41d8cd98f00b204e9800998ecf8427e},
-{job_link,85661f693c6778b10c431d68ca8dff12}, {job_request,fc2be251008e1633f91dfe64fba3c8df},
-{job_retention,47682c06cc57c8a6aebd2e4d1bb09c39}, {job_step,f11de2b4163aee8a59c387b4cc00e3b8},
-{job_wait,83aeff164f95a7a44bab57fbbc285b35}, {jobs,e1c4bd6d1df6b00024b8849bc8480634},
-{lane,6a177514636403f7bc44c3345ddeaa46}, {last_sweep,7b75fa65f63fab22e8455ef62402d870},
-{link,b4ebee0e4d902a7e0b27c33d7927cb4f}, {loose_end,992c8e9fad11fc942a4dd09697e90108},
-{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,8e5c889ba694c57566e297702f64fbc6},
-{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
+{imported_job,71062291443960466808a2d1d6d94af4}, {job,59bed876c67481e7c657b09d7fc54943},
+{job_count,b077a13a62b12163c1133d7a3fb0bab1}, {job_error,870ceb8e74e2eea71853a2c19c13cd1d},
+{job_errors,c18f6a4319fa316b6801b6719d1da9df}, {job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd},
+{job_id_seq,d41d8cd98f00b204e9800998ecf8427e}, {job_link,85661f693c6778b10c431d68ca8dff12},
+{job_request,fc2be251008e1633f91dfe64fba3c8df}, {job_retention,47682c06cc57c8a6aebd2e4d1bb09c39},
+{job_step,f11de2b4163aee8a59c387b4cc00e3b8}, {job_wait,83aeff164f95a7a44bab57fbbc285b35},
+{jobs,e1c4bd6d1df6b00024b8849bc8480634}, {lane,6a177514636403f7bc44c3345ddeaa46},
+{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {link,b4ebee0e4d902a7e0b27c33d7927cb4f},
+{loose_end,992c8e9fad11fc942a4dd09697e90108}, {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086},
+{mark,8e5c889ba694c57566e297702f64fbc6}, {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {operator_action,48f6fb45616781a868dd38f3e9565f3b},
 {passed_over,b33e03dbc22320c99f034f2e19939fda}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,c275e3553705aa7259e9fcd5f010bbb9}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
@@ -824,7 +888,8 @@ set local pgq_install.added_relations = '{
 {schedule_declaration,551df5aece522371fb74df04a12eb1d2},
 {schedule_option,2848c87ee632265a12ef999644659197},
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
-{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,c96db853a71cd5adca184de126e95610},
+{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db},
+{schedule_report,6451f2545ba5ddf0bbaf03291c27d5b5}, {schedules,c96db853a71cd5adca184de126e95610},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
 {step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c57e60574d69ac417b82500a479e3cbb},
 {stopping_lease,ee169b8c680dba4c1d827d20737e1229}, {subscription,9411b4f80e9e9b0f21b73cbf0a03431c},
@@ -911,7 +976,7 @@ begin
   perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
-set local pgq_install.target = '0012';
+set local pgq_install.target = '0013';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -1241,6 +1306,9 @@ declare
 begin
   perform set_config(_setting_name('links'), '', true);
   perform _flag_linked(ids);
+  if _is_predecessor_link(new.child, new.result) then
+    perform _cancel_if_queued(new.on_id);
+  end if;
   return null;
 end
 $$;
@@ -1622,6 +1690,26 @@ create table pruned_pause (
   queue text collate "C" not null
 );
 
+create table declared_schedule (
+  schedule text collate "C" primary key,
+  changed_at timestamptz not null,
+  declared_at timestamptz not null,
+  instance text collate "C",
+  queues text[],
+  dormant_since timestamptz,
+  restart_until timestamptz
+);
+
+create table schedule_report (
+  instance text collate "C" primary key,
+  application text collate "C",
+  queues text[] not null,
+  schedules jsonb not null,
+  stopped boolean not null,
+  first_seen_at timestamptz not null,
+  silent_at timestamptz not null
+) with (fillfactor = 50);
+
 create table queue_option (
   queue_id bigint not null,
   name text collate "C" not null,
@@ -1812,6 +1900,24 @@ create table import_id (
 alter table import_id set unlogged, replica identity full;
 
 create index import_id_old on import_id (old_id, kind);
+
+create table imported_job (
+  queue_id bigint not null,
+  old_id bigint not null,
+  digest bigint not null,
+  job_id bigint not null,
+  primary key (queue_id, old_id, digest)
+);
+
+create index imported_job_copy on imported_job (job_id);
+
+create table operator_action (
+  key text collate "C" primary key,
+  began_at timestamptz not null,
+  outcome text
+);
+
+create index operator_action_age on operator_action (began_at);
 
 create table moved_jobs (
   first_id bigint not null,
@@ -2378,7 +2484,7 @@ begin
       raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
         using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
     end if;
-    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
+    perform _check_period('dedup_for', dedup_for);
   elsif shift is not null then
     raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
   end if;
@@ -2480,6 +2586,8 @@ begin
     from _role_capabilities() r
     join _capabilities() c on c.capability = r.capability
     join pg_proc p on p.proname = c.name
+      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
+      or p.proname = 'enqueue' and c.name = 'sweep'
     where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
   then
     raise exception 'permission denied for function %', called
@@ -2684,6 +2792,7 @@ declare
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
+    "needs_task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
@@ -2707,7 +2816,8 @@ begin
     elsif not types -> key <question mark> jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'needs_task', 'state',
+        'task')
       and value in ('""', '[]', '{}')
     then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
@@ -2933,7 +3043,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = concat_ws(' ', _setting_hint(key),
           'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
@@ -2960,7 +3069,6 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
-        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), (
           select format(
@@ -2968,7 +3076,7 @@ begin
               ' Options of jobs: %s. Options of queues: %s.',
             string_agg(o.name, ', ' order by o.name) filter (where 'jobs' = any (o.applies_to)),
             string_agg(o.name, ', ' order by o.name) filter (where 'queues' = any (o.applies_to)))
-          from _option_keys() o));
+          from _known_options() o));
   end if;
 end
 $$;
@@ -3188,41 +3296,41 @@ language sql
 immutable
 return octet_length(key) between 1 and 1000;
 
-create or replace function _option_keys()
-returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+create or replace function _known_options()
+returns table (name text, type text, applies_to text[], in_follow_up boolean)
 language sql
 immutable
 set search_path from current
 as $$
-  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  select v.name, v.type, v.applies_to::text[], v.in_follow_up
   from (
     values
-      ('attempt', 'integer', '0002', '{jobs}', false),
-      ('child_results', 'jsonb', '0002', '{jobs}', false),
-      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
-      ('dedup_offset', 'interval', '0002', '{jobs}', false),
-      ('external_id', 'text', '0002', '{jobs}', false),
-      ('group_order', 'text', '0002', '{queues}', false),
-      ('group_rate_interval', 'interval', '0003', '{queues}', false),
-      ('group_rate_limit', 'integer', '0003', '{queues}', false),
-      ('items', 'jsonb', '0002', '{batches}', false),
-      ('keep_dead', 'interval', '0003', '{jobs}', true),
-      ('keep_done', 'interval', '0002', '{jobs}', true),
-      ('last_error', 'text', '0002', '{jobs}', false),
-      ('max_backlog', 'integer', '0002', '{queues}', false),
-      ('max_crashes', 'integer', '0006', '{queues}', false),
-      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
-      ('on_failure', 'jsonb', '0005', '{jobs}', false),
-      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
-      ('suspended', 'boolean', '0002', '{jobs}', false)
-  ) v (name, type, release, applies_to, in_follow_up)
+      ('attempt', 'integer', '{jobs}', false),
+      ('child_results', 'jsonb', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '{jobs}', false),
+      ('dedup_offset', 'interval', '{jobs}', false),
+      ('external_id', 'text', '{jobs}', false),
+      ('group_order', 'text', '{queues}', false),
+      ('group_rate_interval', 'interval', '{queues}', false),
+      ('group_rate_limit', 'integer', '{queues}', false),
+      ('items', 'jsonb', '{batches}', false),
+      ('keep_dead', 'interval', '{jobs}', true),
+      ('keep_done', 'interval', '{jobs}', true),
+      ('last_error', 'text', '{jobs}', false),
+      ('max_backlog', 'integer', '{queues}', false),
+      ('max_crashes', 'integer', '{queues}', false),
+      ('max_run_time', 'interval', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '{jobs}', false),
+      ('retry_for', 'interval', '{queues,jobs}', true),
+      ('suspended', 'boolean', '{jobs}', false)
+  ) v (name, type, applies_to, in_follow_up)
 $$;
 
 create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
+return array(select o.name from _known_options() o where 'jobs' = any (o.applies_to));
 
 create or replace function _policy_frees_key_on_claim(policy text)
 returns boolean
@@ -3586,7 +3694,10 @@ begin
   select array(select r.id from removed r) into ids;
   delete from mark k
   where k.ctid = any (array(
-    select m.ctid from mark m where m.lane_id = any (ids) for update skip locked));
+    select m.ctid
+    from mark m
+    where m.lane_id = any (ids || array(select _recovery_cursor_id(id) from unnest(ids) id))
+    for update skip locked));
   return cardinality(ids);
 end
 $$;
@@ -3786,54 +3897,7 @@ set jit = off
 as $$
 begin
   delete from done_job d where d.id = job_id;
-  if not found then
-    delete from done_job_legacy d where d.id = job_id;
-  end if;
   return found;
-end
-$$;
-
-create or replace function _delete_history(part regclass, today date)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set enable_seqscan = off
-set enable_sort = off
-set jit = off
-as $$
-declare
-  allowed constant bigint := (_budget_left('history')).bytes;
-  address tid;
-  size bigint;
-  taken tid[] := array[]::tid[];
-  bytes bigint := 0::bigint;
-  days bigint;
-begin
-  for address, size in execute format($sql$
-    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
-      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
-      + coalesce(pg_column_size(last_error), 0)
-    from %s
-    where (keep_until at time zone 'UTC')::date < $1
-    order by (keep_until at time zone 'UTC')::date
-    limit 100000$sql$, part) using today
-  loop
-    exit when bytes >= allowed;
-    taken := taken || address;
-    bytes := bytes + size;
-  end loop;
-  perform _spend_budget('history', cardinality(taken),
-    case when cardinality(taken) < 100000 then bytes else allowed end);
-  execute format($sql$
-    with deleted as (
-      delete from %s
-      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
-      returning keep_until
-    )
-    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
-  into days using today, taken;
-  return days;
 end
 $$;
 
@@ -3992,13 +4056,13 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := _expired_legacy_tables(today);
+  expired regclass[] := '{}'::regclass[];
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
 begin
   -- The read locks of concurrent sweeps would prevent each other's truncations.
-  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+  if not _try_history_lock() then
     return removed;
   end if;
   for part in
@@ -4010,7 +4074,7 @@ begin
       if upper(days) <= today then
         expired := expired || part;
       elsif lower(days) < today then
-        removed := removed + _delete_history(part, today);
+        removed := removed + _delete_expired_history(part, today, 100000);
       end if;
     exception when lock_not_available then
       null;
@@ -4021,10 +4085,8 @@ begin
     begin
       continue when coalesce(pg_relation_size(part), 0) = 0;
       execute format('lock table %s in access exclusive mode', part);
-      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
-      -- new rows.
-      continue when pg_partition_root(part) is not null
-        and (upper(_expiry_days(part)) <= today) is not true;
+      -- An ack may have written to the partition before the lock was granted.
+      continue when (upper(_expiry_days(part)) <= today) is not true;
       execute format('truncate %1$s; analyze %1$s', part);
       removed := removed + 1;
     exception when lock_not_available or object_in_use then
@@ -4793,135 +4855,6 @@ begin
 end
 $$;
 
-create or replace function _park_group_backlog(target queue, n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  tail constant timestamptz := _queue_tail(target.id, clock);
-  keys text[];
-  are_large boolean[];
-  min_per_group constant integer := 100;
-  changing boolean;
-  slots integer;
-  held boolean;
-  changed boolean := false;
-  backlog_key text;
-  large boolean;
-  lock_key bigint;
-  holders bigint[];
-  excess bigint[];
-  locked bigint;
-  contended integer := 0;
-  max_locks constant integer := 16;
-  locks_left integer := max_locks;
-  free loose_end[] := array[]::loose_end[];
-begin
-  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
-  from _backlogged_groups(target, n, tail, clock) g;
-  if keys is null then
-    return false;
-  end if;
-  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
-  -- would spend most of the time on the steps that precede the parking.
-  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
-  -- test point: park backlog lock
-  changing := not _try_share_limits(target.id);
-  select * into target from queue q where q.id = target.id and q.current;
-  if not found then
-    return false;
-  end if;
-  for backlog_key, large, slots, held in
-    select g.key, g.is_large, l.slots, l.held_until is not null
-    from unnest(keys, are_large) g (key, is_large)
-    cross join lateral _group_limits(target, g.key, clock) l
-  loop
-    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
-    exit when changed and _writes_left() = 0;
-    lock_key := _group_lock_key(target.id, backlog_key);
-    continue when not _lock_is_free(lock_key);
-    if held then
-      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      changed := _hold_group(target, backlog_key, n) or changed;
-      continue;
-    end if;
-    -- A group with unlimited slots is never full, and can have any number of holders.
-    holders := case slots when unlimited() then '{}'
-      else _slot_holders(target.id, backlog_key, clock) end;
-    excess := '{}';
-    if cardinality(holders) > slots and locks_left > 0
-      and _excess_slot_holders(holders, slots) <> '{}'
-    then
-      continue when not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      holders := _slot_holders(target.id, backlog_key, clock);
-      excess := _excess_slot_holders(holders, slots);
-    end if;
-    perform
-    from dead_job d
-    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
-    for share skip locked;
-    if found then
-      excess := _slot_holders(target.id, backlog_key, clock);
-    elsif cardinality(holders) < slots then
-      if not (large and locks_left > 0
-        and _first_job_is_locked(target.id, backlog_key, tail, clock))
-      then
-        free := free || _slot_item(target.id, backlog_key);
-        continue;
-      end if;
-      continue when not pg_try_advisory_xact_lock(lock_key);
-      locks_left := locks_left - 1;
-      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-    else
-      -- test point: flag slot holders
-      update job j
-      set awaited = true
-      where j.id = any (array(
-        select x.id
-        from job x
-        where x.id = any (holders)
-          and x.id <> all (excess)
-          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
-        for no key update skip locked));
-      get diagnostics locked = row_count;
-      if locked < cardinality(holders) - cardinality(excess) then
-        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
-        contended := contended + 1;
-        continue when not large and contended < 100 or locks_left = 0;
-        continue when not pg_try_advisory_xact_lock(lock_key);
-        locks_left := locks_left - 1;
-        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-      end if;
-    end if;
-    -- A claim that took the group lock after the first test may not have seen a full group.
-    continue when not _lock_is_free(lock_key);
-    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
-      changed := true;
-      if changing then
-        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
-      end if;
-    end if;
-  end loop;
-  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
-    changed := true;
-  end if;
-  perform _spend_locks(max_locks - locks_left);
-  if changed then
-    perform _record_progress(target.id);
-  end if;
-  return changed;
-end
-$$;
-
 create or replace function _park_group_jobs(
   target queue,
   key text,
@@ -5666,9 +5599,11 @@ begin
         exit when existing.job_id = _no_job();
       end if;
       held := existing.until > _now();
-      if held is null then
-        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
-          else _can_run(existing.job_id) end;
+      if to_replace and held is not true then
+        -- After its window, a live job still becomes the predecessor of the new one.
+        held := exists (select from job j where j.id = existing.job_id);
+      elsif held is null then
+        held := _can_run(existing.job_id);
       end if;
       if held then
         return existing.job_id;
@@ -5783,12 +5718,11 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
-    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
-    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
+    -- 2. Delete them, except those whose job is live. The update gives such a row a new ctid, so
+    -- the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
-      and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
 
@@ -5901,15 +5835,13 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  clock constant timestamptz := _now();
   dependencies constant bigint[] := _require_live_jobs(depends_on);
-  lane bigint;
   wrong record;
   letter_id bigint;
 begin
-  -- 1. Check the dependencies. A parent waits for its children and can gain more at any time. To
-  -- rule out cycles even between concurrent transactions, a job may depend only on jobs of older
-  -- trees and on its older siblings.
+  -- A parent waits for its children and can gain more at any time. To rule out cycles even between
+  -- concurrent transactions, a job may depend only on jobs of older trees and on its older
+  -- siblings.
   select j.id, o.id as on_id into wrong
   from job j
   cross join lateral (select x.* from job x where x.id = any (dependencies) offset 0) o
@@ -5924,49 +5856,17 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
+  -- A producer gets the id of a dead letter when it reuses the external id of a job that has died.
+  -- The replay ends the dead letter, so its dependents would run before the replayed job.
   select j.id into letter_id
   from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
-    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
-      using errcode = '01JQ1', detail = format('job %s', letter_id);
+    raise exception 'depends_on contains a dead letter'
+      using errcode = 'JQ003',
+        detail = concat_ws(': ', _tree_node(), format('job %s', letter_id)),
+        hint = 'The job has died. Replay it with redrive_queue, and depend on the replayed job.';
   end if;
-
-  -- 2. Flag the lanes, so that claims evaluate the links of their jobs.
-  for lane in
-    select distinct j.lane_id from job j where j.id = any (ids)
-  loop
-    perform _add_lane(lane, linked => true);
-  end loop;
-
-  -- 3. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
-  -- was enqueued as suspended has an infinite run_at, and stays suspended.
-  update job j
-  set linked = true,
-    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
-    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
-    resume_at = _time_to_resume(j, clock),
-    run_at = 'infinity'
-  where j.id = any (ids);
-
-  -- 4. Link each job to each dependency.
-  insert into link (job_id, on_id, child, at_commit)
-  select u.id, o.id, false,
-    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
-    -- instead, so that a trigger flags the dependency at commit.
-    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
-  from (
-    select a.id, exists (
-        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
-    from unnest(dependencies) a (id)
-    offset 0
-  ) o
-  cross join unnest(ids) u (id);
-  perform _flag_links_on_replica();
-
-  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
-  perform _flag_linked(array(
-    select j.id from job j
-    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
+  perform _link_dependencies(ids, dependencies);
 end
 $$;
 
@@ -6012,10 +5912,12 @@ begin
       _written_by_this_xact(j.xmin) as own_row,
       j.turn is not null and _needs_evaluation(j.linked, j.children) as flagged
     into parent
-    from job j where j.id = _attach_children.parent_id
+    from job j where j.id = _attach_children.parent_id and j.id <> all (ids)
     for key share;
     exit when found;
-    if _lost_or_gone(_attach_children.parent_id) = 'gone' then
+    -- An id that named no job may just have been given to a child, which would wait for itself.
+    if _attach_children.parent_id = any (ids) or _lost_or_gone(_attach_children.parent_id) = 'gone'
+    then
       raise exception 'parent_id is not a live job'
         using errcode = 'JQ003',
           detail = concat_ws(': ', _tree_node(), format('job %s', _attach_children.parent_id)),
@@ -6045,7 +5947,7 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] := _deferred_link_flags();
+  before constant bigint[] := _pending_link_flags();
 begin
   if job_id = any (before) then
     return false;
@@ -6074,6 +5976,7 @@ begin
       returning l.on_id, l.child, l.outcome
     )
     select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+    perform _defer_reviews(_cancelled_for(ids)) where ids is not null;
   end loop;
 end
 $$;
@@ -6120,7 +6023,7 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
-      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- A running parent that a wait woke early keeps children = 0, which a retry needs.
       -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
@@ -6132,6 +6035,13 @@ declare
           order by l.job_id desc, -l.on_id desc
           limit 1
         ) l
+        offset 0)
+      -- A running parent that gains only a dependent stays evaluated, or it would run again.
+      and not exists (
+        select from job j
+        where j.id = u.id and case when j.children > 0 and j.lease_until is not null then (
+          select count(*) = j.children and count(l.outcome) = j.children
+          from link l where l.job_id = j.id and l.child) end
         offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
@@ -6162,6 +6072,7 @@ begin
       and l.on_id > 0
       and l.job_id <> _tombstone()
       and l.outcome is null
+      and not _is_predecessor_link(l.child, l.result)
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
@@ -6238,7 +6149,31 @@ begin
     where j.id = any (ids);
   end if;
   if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    -- The replayed job would not get these children. A handler of the dead letter may add its own.
+    perform from job j
+    where j.id = _link_new_jobs.parent_id
+      and case when j.lease_until is null and coalesce(_tree_node(), 'tree') = 'tree'
+        then _is_dead_letter(j.payload) end;
+    if found then
+      raise exception 'parent_id is a dead letter'
+        using errcode = 'JQ003',
+          detail = concat_ws(': ', _tree_node(), format('job %s', _link_new_jobs.parent_id)),
+          hint = 'The job has died. Replay it with redrive_queue, and add the children to it then.';
+    end if;
     perform _attach_children(ids, _link_new_jobs.parent_id);
+    -- The children of a new tree, or of a job that was never claimed, are declared; see table job.
+    update job j
+    set on_dead = 'declared'
+    where j.id = _link_new_jobs.parent_id and j.on_dead is null
+      and (j.token = 0 or _tree_node() <> 'tree');
+  end if;
+  if cardinality(depends_on) > 0 then
+    -- A producer that repeats its calls gets a done job for that job's external id. The test for a
+    -- live job spares most dependencies the search of history.
+    depends_on := array(
+      select u.id from unnest(depends_on) u (id)
+      where case when exists (select from job j where j.id = u.id offset 0) then true
+        else not _has_succeeded(u.id) end);
   end if;
   if cardinality(depends_on) > 0 then
     perform _add_dependencies(ids, depends_on);
@@ -6289,8 +6224,8 @@ begin
       -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
       -- wake it.
       and not (in_wait and l.child)
-      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
-      -- new child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_dependencies if it is unevaluated and not due.
+      -- Otherwise each new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.
@@ -6334,18 +6269,11 @@ begin
 end
 $$;
 
-create or replace function _deferred_link_flags()
-returns bigint[]
-language sql
-stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
-
 create or replace function _pending_link_flags()
 returns bigint[]
 language sql
 stable
-return _deferred_link_flags()
-  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
 
 create or replace function _record_link_outcome(
   ids bigint[],
@@ -6376,6 +6304,7 @@ begin
       -- For a dependency that has ended, a missing outcome means success. An ack therefore never
       -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
+      and not _is_predecessor_link(l.child, l.result)
     returning l.job_id
   ), dependents as (
     select n.job_id from recorded n
@@ -6423,40 +6352,43 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  parents constant bigint[] := array(
-    select distinct l.job_id
-    from link l
-    where l.job_id = any (array(select a.id from unnest(acked) a))
-      and l.child
-      and l.outcome is null
-    union
-    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
-    -- during that run.
-    select a.id
-    from unnest(acked) a
-    where case
-      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
-      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
-    end);
-  final_parent constant bigint := (
-    select min(a.id)
-    from unnest(acked) a
-    where case when a.children is null and a.id <> all (parents) then
-      exists (select from link l where l.job_id = a.id and l.child offset 0)
-        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
-        and not exists (
-          select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
-    end);
+  step_name constant text := 'ran again for ended children';
+  clock constant timestamptz := _now();
+  parent record;
+  parents bigint[] := '{}'::bigint[];
   acked_job job;
   ended job[] := array[]::job[];
   again job[] := array[]::job[];
 begin
-  if final_parent is not null then
-    raise warning 'the job does not run again, because its new children ended before its ack'
-      using errcode = '01JQ1',
-        detail = format('job %s', final_parent),
-        hint = 'Add the children in the transaction that acks the job.';
-  end if;
+  for parent in
+    -- job.children counts the children that had ended before the run, or before its last wait for
+    -- them. A new or redriven child resets it, and it is 0 for a parent that a wait woke early.
+    select a.id, c.unfinished or a.children is not distinct from 0 as must_wait
+    from unnest(acked) a
+    cross join lateral (
+      select count(*), bool_or(l.outcome is null) from link l where l.job_id = a.id and l.child
+    ) c (total, unfinished)
+    where c.total > coalesce(a.children, 0) or c.unfinished
+  loop
+    if parent.must_wait then
+      update job_step s set value = 'false'
+      where s.job_id = parent.id and s.depth = 0 and not s.is_signal and s.name = step_name;
+    else
+      -- The handler may have polled its children, and would then add new ones in every run.
+      insert into job_step as s (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+      values (parent.id, clock, clock, 0, false, step_name, 'true')
+      on conflict on constraint job_step_pkey do update set value = 'true' where s.value <> 'true';
+      if not found then
+        raise warning 'the job does not run again, because its new children ended before its ack '
+          'twice in a row'
+          using errcode = '01JQ1',
+            detail = format('job %s', parent.id),
+            hint = 'Use wait_for_children, or add the children in the transaction of the ack.';
+        continue;
+      end if;
+    end if;
+    parents := parents || parent.id;
+  end loop;
   if cardinality(parents) = 0 then
     return acked;
   end if;
@@ -6541,7 +6473,7 @@ begin
   set waits_for = coalesce((
     select l.on_id from link l
     where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
-      and coalesce(j.on_dead = 'cancel', not l.child)
+      and coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
     limit 1), j.waits_for)
   where j.id = any (array(
     select x.id
@@ -6658,6 +6590,12 @@ begin
       perform _unpark_group_jobs(array[_cleanup_item(
         dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
+      -- A redrive changes this link before it looks for cancelled jobs. With the lock, either the
+      -- redrive sees this cancellation, or the job stays live.
+      perform from link l
+      where l.job_id = dependent.id and -l.on_id = -failed_id and l.outcome <> 'acked'
+      for share skip locked;
+      continue when not found;
       perform _cancel_dependent(dependent, failed_id);
     end if;
   end loop;
@@ -6677,7 +6615,16 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  predecessors bigint[];
 begin
+  -- A job that ends without an ack may still have waited for its predecessor.
+  if outcome <> 'acked' and items is not null then
+    predecessors := array(
+      select case when e.dedup_key is not null
+        then _predecessor_of(e.job_id, e.queue_id, e.dedup_key) end
+      from unnest(items) e);
+  end if;
   -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
@@ -6687,6 +6634,11 @@ begin
     perform _record_link_outcome(ids, outcome, results, errors);
   end if;
   if items is not null then
+    if num_nonnulls(variadic predecessors) > 0 then
+      perform _pass_to_predecessor(items[p.i], p.id, outcome = 'cancelled')
+      from unnest(predecessors) with ordinality p (id, i)
+      where p.id is not null;
+    end if;
     perform _release_keys_and_slots(items, outcome = 'cancelled');
   end if;
 end
@@ -6802,7 +6754,7 @@ begin
   -- uncommitted producer may depend on the job without having flagged it yet.
   if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
-    -- An acked job with unfinished children does not end. It runs again after them.
+    -- An acked job with new children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then
@@ -6865,7 +6817,7 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  with_side_rows bigint[];
+  to_schedule bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -6937,7 +6889,8 @@ begin
     array_agg(r.settings),
     array_agg(r.error order by r.id),
     -- redrives is also the flag for side rows; see _has_side_rows.
-    array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
+    array_agg(r.id) filter (where r.dlq_id is null
+      and (r.redrives is not null or _move_to_dead.reason in ('expired', 'parent died'))),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -6946,7 +6899,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, to_schedule, hooked, items, letter_ids, old_ids
   from removed r;
 
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
@@ -6957,12 +6910,12 @@ begin
     from unnest(hooked) h;
   end if;
 
-  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
+  -- Count the deaths, and schedule the deletions that the queue's keep_dead does not decide.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if with_side_rows is not null then
-    perform _schedule_dead_purges(with_side_rows);
+  if to_schedule is not null then
+    perform _schedule_dead_purges(to_schedule);
   end if;
 
   -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
@@ -7029,7 +6982,7 @@ begin
       select x.ctid
       from passed_over x
       where x.queue_id = _retry_unparks.queue_id and x.job_id is null
-      limit n - dependency_records
+      limit n
       for update skip locked))
     returning p.group_key
   )
@@ -7113,12 +7066,10 @@ begin
   update replacement r set settings = null, job_row = null where r.ctid = latest;
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
-  -- A call that began under release 0002 has stored its intervals as they were given.
   perform _add_job(target, row(
-    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
-    _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
-    _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
-    c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
+    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, c.visibility_timeout, c.expires_in,
+    c.retry_backoff, c.retry_factor, c.retry_delay, c.retry_max_delay, c.retry_jitter, c.group_key,
+    c.key, c.dedup_mode, c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
     and not exists (
       select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));
@@ -7221,6 +7172,9 @@ declare
   messages jsonb[];
   message jsonb;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('deliver_outbox');
+  end if;
   perform _check_duration('dedup_for', dedup_for);
   if dedup_for = '0' then
     raise exception 'dedup_for must be positive' using errcode = '22023';
@@ -7297,6 +7251,9 @@ declare
   target queue;
   keys record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue');
+  end if;
   -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
   if not _is_valid_content(payload, headers, target.max_payload) then
@@ -7381,6 +7338,9 @@ declare
   new_items bigint[];
   ids bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_many');
+  end if;
   target := _find_queue(queue);
   if target.policy = 'standard' and options = '{}'
     and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
@@ -7493,12 +7453,8 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-      if options ->> 'retry_for' is null then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-      else
-        shared := _apply_retry_for(target, shared);
-      end if;
+    if options ->> 'retry_for' is not null then
+      shared := _apply_retry_for(target, shared);
     end if;
     ids := _insert_new_batch(
       target, shared, payloads, priorities, delays, run_ats, headers, groups);
@@ -7537,6 +7493,9 @@ declare
   source constant queue := _find_queue(outbox);
   a job_request;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_outbox');
+  end if;
   if source.policy <> 'standard' then
     raise exception 'an outbox must have the policy standard'
       using errcode = 'JQ004', detail = format('queue "%s"', outbox);
@@ -7546,6 +7505,8 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
+    -- As written, because _check_alignment rejects months.
+    a.dedup_for := (options ->> 'dedup_for')::interval;
     -- The queue of on_failure is in the database that receives the job.
     perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
     if options -> 'on_failure' <> 'null' then
@@ -7590,12 +7551,15 @@ declare
   target queue;
   result record;
   lineage bigint[];
+  new_root_id bigint;
   queues text[];
   parents bigint[] := array[]::bigint[];
   detail text;
   hint text;
-  misplaced_option text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_tree');
+  end if;
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
       using errcode = '22023',
@@ -7624,10 +7588,9 @@ begin
         using errcode = '22023', hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     when others then
-      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-        misplaced_option = column_name;
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = sqlstate, hint = hint, column = misplaced_option,
+        using errcode = sqlstate, hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
@@ -7636,6 +7599,12 @@ begin
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
+      -- A replaced job keeps its own parent, so it does not become a child either.
+      if result.outcome <> 'inserted' then
+        perform _use_existing_child(lineage[item.depth], result.job_id, new_root_id);
+      end if;
+    elsif result.outcome = 'inserted' then
+      new_root_id := result.job_id;
     end if;
     ordinal := ordinal + 1;
     job_id := result.job_id;
@@ -7831,7 +7800,8 @@ begin
     -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
-    perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
+    perform _check_choice(
+      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -7840,8 +7810,10 @@ begin
           batch.ids, batch.tokens, case when results is not null then batch.results end))
       when 'retry' then array(
         select outcome from retry_many(batch.ids, batch.tokens, batch.errors, batch.delays))
+      when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
@@ -7856,7 +7828,7 @@ begin
   if error_details is not null then
     perform _add_error_details(u.id, u.details)
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
-    where u.details is not null and u.outcome in ('retried', 'dead');
+    where u.details is not null and u.outcome in ('retried', 'dead', 'cancelled');
   end if;
 
   -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
@@ -7866,7 +7838,9 @@ begin
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
       when u.action = 'release' then 'released'
-      when u.action = 'retry' then
+      when u.action = 'postpone' then
+        coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
+      when u.action in ('retry', 'crash') then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
       -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'
@@ -7921,6 +7895,9 @@ declare
   acked job;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack');
+  end if;
   -- Check the result.
   if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
     raise exception 'result is too large: % bytes', octet_length(result::text)
@@ -7980,6 +7957,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_and_keep');
+  end if;
   perform _set_keep_done(array[job_id], array[token], array[keep_done], null);
   return ack(job_id, token, result);
 end
@@ -8013,6 +7993,9 @@ declare
   items loose_end[];
   children bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('ack_many');
+  end if;
   -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
   if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
@@ -8119,6 +8102,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter');
+  end if;
   return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
 end
 $$;
@@ -8145,7 +8131,13 @@ declare
   last integer;
   failed bigint[];
   last_errors text[];
+  has_keys boolean;
+  cancelled bigint[];
+  dead bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('dead_letter_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
@@ -8164,10 +8156,12 @@ begin
   end if;
 
   -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into failed, last_errors
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
+    bool_or(x.dedup_key is not null)
+  into failed, last_errors, has_keys
   from (
-    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
+    select j.id, j.dedup_key,
+      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -8178,12 +8172,23 @@ begin
 
   -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
   perform _record_errors(failed, last_errors);
-  perform _dead_letter_jobs(failed, 'failed', last_errors);
+  dead := failed;
+  if has_keys then
+    cancelled := _cancel_superseded(failed, last_errors);
+    dead := coalesce(_without_ids(failed, cancelled), '{}');
+    last_errors := array(
+      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
+  end if;
+  perform _dead_letter_jobs(dead, 'failed', last_errors);
 
   -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
+    case
+      when _is_in_sorted(u.job_id, dead) then 'dead'
+      when u.job_id = any (cancelled) then 'cancelled'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -8204,6 +8209,9 @@ set search_path from current
 as $$
 #variable_conflict use_column
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat');
+  end if;
   select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
   from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
   if outcome = 'progress too large' then
@@ -8247,6 +8255,9 @@ declare
   deadlines timestamptz[];
   too_large bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('heartbeat_many');
+  end if;
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
     '{extends,progresses}');
@@ -8314,6 +8325,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release');
+  end if;
   return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
 end
 $$;
@@ -8340,7 +8354,12 @@ declare
   last integer;
   stamp timestamptz;
   done bigint[];
+  has_keys boolean;
+  cancelled bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('release_many');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
@@ -8377,15 +8396,23 @@ begin
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.dedup_key
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
+  into done, has_keys
+  from updated u;
+  if has_keys then
+    cancelled := _cancel_superseded(done, null);
+  end if;
   perform _notify_job_queues(done);
 
   return query
   select u.ordinal, u.job_id,
-    case when _is_in_sorted(u.job_id, done) then 'released'
-      else _lost_or_gone(u.job_id) end
+    case
+      when u.job_id = any (cancelled) then 'cancelled'
+      when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id)
+    end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -8402,6 +8429,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('require_lease');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -8440,6 +8470,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry');
+  end if;
   return (
     select r.outcome
     from retry_many(array[job_id], array[token], array[error], array[delay]) r
@@ -8471,6 +8504,9 @@ declare
   failed record;
   retried bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('retry_many');
+  end if;
   -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
@@ -8490,15 +8526,9 @@ begin
     return;
   end if;
 
-  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
-  -- could deadlock with heartbeat_many.
-  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Dead-letter the jobs that have used their last attempt.
-  if failed.exhausted_ids is not null then
-    perform _dead_letter_jobs(
-      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
-  end if;
+  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
+  -- stage locked its own jobs, it could deadlock with heartbeat_many.
+  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
 
   -- Schedule the jobs that remain, and notify idle consumers.
   retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
@@ -8509,7 +8539,8 @@ begin
   select u.ordinal, u.job_id,
     case
       when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.exhausted_ids) then 'dead'
+      when u.job_id = any (failed.dead) then 'dead'
+      when u.job_id = any (failed.cancelled) then 'cancelled'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -8572,7 +8603,10 @@ select
   s.group_key,
   s.dedup_key,
   s.paused,
-  nullif(s.tick_at, 'infinity') as next_run_at,
+  case when not exists (
+    select from declared_schedule d
+    where d.schedule = s.name and d.changed_at = s.changed_at and d.dormant_since is not null)
+  then nullif(s.tick_at, 'infinity') end as next_run_at,
   s.last_run_at,
   s.last_job_id,
   s.last_skip_at,
@@ -8840,7 +8874,6 @@ begin
       using errcode = '22023', detail = format('every = %s', every);
   end if;
   perform _check_duration('every', every);
-  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
   if timezone is null then
     return;
   end if;
@@ -8986,6 +9019,14 @@ declare
   new_job_id bigint;
   enqueued bigint := 0::bigint;
 begin
+  -- tick_at stays, because _revive_schedule decides whether the ticks are skipped.
+  if exists (
+    select from declared_schedule d
+    where d.schedule = due.name and d.changed_at = due.changed_at and d.dormant_since is not null)
+  then
+    update schedule s set due_at = 'infinity', last_error = null where s.name = due.name;
+    return enqueued;
+  end if;
   if tick < until - due.misfire_window then
     tick := _next_tick(
       due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
@@ -9124,7 +9165,8 @@ begin
   cross join lateral (
     select not exists (select from queue q where q.name = s.queue and q.current)
   ) target (is_missing)
-  where s.last_error is not null or target.is_missing;
+  where (s.last_error is not null and not _is_paused_by_import(s) or target.is_missing)
+    and not exists (select from dormant_schedules d where d.name = s.name);
 
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
@@ -9138,22 +9180,59 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    format('If another service declares it, give each service its own application name. If it '
-      'was removed on purpose, start a worker with --prune-schedules, or run: '
-      'select %I.unschedule(%L);', current_schema(), s.name)
+    format('This is expected while workers of the earlier release run. If it remains and was '
+      'removed on purpose, run: select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
-  where o.state = 'undeclared';
+  where o.state = 'undeclared'
+    and not exists (select from dormant_schedules d where d.name = s.name);
+
+  return query
+  select 'info', 'dormant schedule', format('schedule "%s"', d.name),
+    format('no worker has declared it since %s, so it enqueues no jobs', d.dormant_since),
+    format('Start a worker that declares it, if it should run. Otherwise a sweep deletes it after '
+      '30 days. To delete it now, run: select %I.unschedule(%L);', current_schema(), d.name)
+  from dormant_schedules d;
+
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', e.key),
+    format('live workers have declared it in %s ways for an hour', count(distinct e.value)),
+    'Only one definition is in force. Give each service''s schedule its own name, or finish the '
+      'rollout. Keep the payload constant.'
+  from schedule_report r
+  cross join lateral jsonb_each_text(r.schedules) e
+  where r.silent_at > clock and isfinite(r.silent_at)
+    and r.first_seen_at <= clock - _rollout_period()
+  group by e.key
+  having count(distinct e.value) > 1;
+
+  -- Only a starting worker declares, so a definition outlasts the last worker that has it.
+  return query
+  select 'warning', 'conflicting schedule', format('schedule "%s"', s.name),
+    'the live workers that declare it have another definition than the one in force',
+    'Start one of them with --force-schedules, or call declare_schedules with force => true. '
+      'Keep the payload constant.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  join declared_schedule d on d.schedule = s.name
+  join schedule_report r on r.schedules <question mark> s.name
+  where r.silent_at > clock and isfinite(r.silent_at)
+  group by s.name, o.digest, d
+  -- The previous query reports workers that differ from each other.
+  having count(distinct r.schedules ->> s.name) = 1
+    and min(r.schedules ->> s.name) <> encode(o.digest, 'base64')
+    and min(r.first_seen_at) <= clock - _rollout_period()
+    and not exists (select from _unreported_declarers(d) u where u.silent_at > clock);
 
   return query
   select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. ' || case o.state
+    case o.state
       -- Deleting a declared schedule would stop its ticks until the next declaration.
-      when 'declared' then 'To restore the declared schedule, restart a current worker or call '
+      when 'declared' then 'To restore the declared schedule, restart a worker or call '
         'declare_schedules.'
       else format('The application no longer declares the schedule. Unless someone else needs it, '
         'run: select %I.unschedule(%L);', current_schema(), s.name) end
@@ -9171,13 +9250,6 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
-
-  return query
-  select 'warning', 'missing schedule', format('schedule "%s"', m.name),
-    format('application "%s" pruned it, and a worker that declares it was refused at %s',
-      m.application, m.refused_at),
-    'Restart one worker of the application. Its schedules are no longer refused.'
-  from _missing_schedules(clock) m;
 
   return query
   select 'warning', 'schedule ahead of the clock', format('schedule "%s"', s.name),
@@ -9222,6 +9294,7 @@ declare
   times bigint[];
 begin
   perform _check_times(cron, every, timezone);
+  perform _check_period('every', every);
   if not coalesce(n between 0 and 1000, false) then
     raise exception 'n is out of range'
       using errcode = '22023', detail = format('n = %s', n), hint = 'The range is 0 to 1000.';
@@ -9256,8 +9329,7 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
+  where s.name = target.name and (not s.paused or _is_paused_by_import(s));
   return found;
 end
 $$;
@@ -9274,13 +9346,13 @@ declare
   tick timestamptz;
 begin
   perform _check_caller('resume_schedule');
-  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
-  if not target.paused and target.tick_at < 'infinity' then
+  if not target.paused then
     return false;
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
     greatest(_now(), target.last_run_at, target.last_skip_at));
-  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  update schedule s set paused = false, tick_at = tick, due_at = tick, last_error = null
+  where s.name = target.name;
   return true;
 end
 $$;
@@ -9334,7 +9406,6 @@ begin
       max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
     options := options - 'retry_for';
   end if;
-  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
@@ -9349,7 +9420,18 @@ begin
   end if;
   options := nullif(jsonb_strip_nulls(options), '{}');
 
+  -- Even an identical call exempts a declared schedule from dormancy, until it is declared again.
+  perform _revive_schedule(name);
+  delete from declared_schedule d where d.schedule = name collate "C";
+
   select * into before from schedule s where s.name = schedule.name collate "C";
+  if before.every is distinct from _fixed_interval(every) then
+    perform _check_period('every', every);
+  elsif _has_months(every) then
+    -- Earlier releases accepted months. An error would fail every deployment that repeats the call.
+    raise warning 'schedule "%" keeps a fixed interval that does not follow the calendar', name
+      using errcode = '01JQ1', hint = 'Replace every with cron => ''@monthly'' or ''@yearly''.';
+  end if;
   updated := before;
   updated.name := name;
   updated.queue := queue;
@@ -9375,6 +9457,7 @@ begin
   updated.payload := payload;
   if updated is not distinct from before and options is not distinct from (
     select o.options from schedule_option o where o.schedule = updated.name)
+    and not _is_paused_by_import(before)
   then
     return false;
   end if;
@@ -9389,11 +9472,12 @@ begin
       before.paused := true;
       before.tick_at := 'infinity';
     end if;
-    updated.paused := coalesce(before.paused, false);
+    updated.paused := coalesce(before.paused, false) and not _is_paused_by_import(before);
     updated.last_run_at := before.last_run_at;
     updated.last_job_id := before.last_job_id;
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
+      when _is_paused_by_import(before) then _tick_after_change(before, updated, clock)
       when updated.paused
         or (before.cron, before.times, before.every, before.timezone)
           is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
@@ -9438,6 +9522,7 @@ declare
 begin
   perform _check_caller('unschedule');
   perform _check_not_null('name', name);
+  delete from declared_schedule d where d.schedule = unschedule.name collate "C";
   delete from schedule s where s.name = unschedule.name collate "C";
   existed := found;
   delete from pruned_pause p where p.schedule = unschedule.name collate "C";
@@ -9525,6 +9610,9 @@ declare
   lane bigint;
   clock timestamptz;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('publish');
+  end if;
   perform _check_topic(topic);
   perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
     timed => num_nonnulls(delay, run_at) > 0);
@@ -9827,6 +9915,7 @@ begin
   where r.blocks;
   perform _unpark_group_jobs(items);
   perform _delete_side_rows(ids);
+  perform _review_dependents(ids);
   return cardinality(ids)::bigint;
 end
 $$;
@@ -9851,6 +9940,7 @@ as $$
 declare
   members bigint[];
   ids bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
@@ -9875,12 +9965,14 @@ begin
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
   ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
+  returning_jobs := _member_jobs(ids);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
   from unnest(ids) with ordinality u (id, ordinal)
   full join letters l on l.letter_id = u.id
   order by u.ordinal;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -9905,6 +9997,7 @@ declare
   clock constant timestamptz := _now();
   selected bigint[];
   members bigint[];
+  returning_jobs bigint[];
 begin
   perform _check_caller('redrive_queue');
   perform _check_not_null('dry_run', dry_run);
@@ -9952,6 +10045,7 @@ begin
         detail = 'the selected dead letters belong to trees that another transaction has locked',
         hint = 'Omit n, or repeat the call later.';
   end if;
+  returning_jobs := _member_jobs(members);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -9959,6 +10053,7 @@ begin
   left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
   where r.letter_id is not null
   order by 1;
+  perform _restore_dependents(returning_jobs) where not dry_run;
 end
 $$;
 
@@ -10072,10 +10167,10 @@ begin
     raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
       left(options['max_backlog']::text, 50) using errcode = '22023';
   end if;
-  if options['max_crashes'] <> 'null' and not _is_number_between(
+  if options['max_crashes'] not in ('null', to_jsonb(unlimited())) and not _is_number_between(
     options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
   then
-    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+    raise exception 'max_crashes is % but must be an integer from % to 1000000, or unlimited()',
       left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
       using errcode = '22023', hint = format(
         'A healthy job can share %s crashes with the job that causes them.',
@@ -10101,17 +10196,19 @@ declare
   settings queue;
 begin
   select * into settings from queue q where q.version = ended.settings;
-  -- Release 0003 kept the run time of a wait.
+  -- A job stored or exported by release 0003 can have the run time of a wait.
   restored.run_at := _due_before_wait(restored.id, restored.run_at);
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
   delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
-  -- Release 0001 stored no restore_data.
+  -- A job that was cancelled under release 0001 has no restore_data, even after an import.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
+  -- A redrive changes these links before it looks for held jobs, so it cannot miss this one.
+  perform from link l where l.job_id = ended.id and l.outcome <> 'acked' for share;
   restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if has_links and ended.restore_data <question mark> 'cause' then
     suspended := restored.waits_for is not null;
@@ -10212,7 +10309,7 @@ returns text[]
 language sql
 immutable
 return array(
-  select o.name from _option_keys() o
+  select o.name from _known_options() o
   where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
 
 create or replace function _remove_jobs(queue_id bigint, running boolean)
@@ -10251,6 +10348,8 @@ begin
   into ids, linked, items
   from removed r;
   perform _clean_up_jobs('cancelled', items, linked, ids);
+  -- An import can now restore these jobs.
+  delete from imported_job i where i.job_id = any (ids);
   return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
@@ -10263,16 +10362,16 @@ set search_path from current
 as $$
 declare
   defaults constant jsonb := '{
-    "max_attempts": 5,
+    "max_attempts": 25,
     "visibility_timeout": "30 s",
     "retry_backoff": "exponential",
     "retry_factor": 2,
     "retry_delay": "500 ms",
-    "retry_max_delay": "5 min",
+    "retry_max_delay": "3 hours",
     "retry_jitter": "[0.8,1.2]",
     "expires_in": null,
-    "keep_done": null,
-    "keep_dead": "336 hours",
+    "keep_done": "48 hours",
+    "keep_dead": "9007199254740 ms",
     "dead_letter_queue": null,
     "policy": "standard",
     "max_running": null,
@@ -10320,6 +10419,11 @@ begin
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
+  end if;
+  if options['max_crashes'] = to_jsonb(unlimited()) then
+    options['max_crashes'] := 'null';
+  elsif coalesce(options['max_crashes'] = 'null', 'max_crashes' = any (reset)) then
+    options['max_crashes'] := '6';
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id
@@ -10370,7 +10474,6 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
-  limit_is_given boolean;
   sets_group_rate constant boolean := options <question mark>| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -10400,23 +10503,17 @@ begin
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  limit_is_given := coalesce(retry_max_delay = '5 min',
-    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
-  then
-    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+  if updated is not distinct from before then
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
-  insert into given_retry_limit select updated.version where limit_is_given;
-  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
@@ -10556,10 +10653,8 @@ begin
   if not found then
     return false;
   end if;
-  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
-  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
-  perform _set_queue_options(created.id, options, '{}');
+  perform _set_queue_options(created.id, options, reset => _queue_option_names());
   perform _notify_queue_change(created, dropped => false);
   return true;
 end
@@ -10604,6 +10699,9 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  was_cancelled constant boolean :=
+    exists (select from done_job d where d.id = job_id and d.restore_data <question mark> 'cause');
 begin
   perform _check_caller('discard_done');
   if not _delete_done_job(job_id) then
@@ -10611,6 +10709,7 @@ begin
   end if;
   perform _delete_side_rows(array[job_id]);
   perform _record_discarded_jobs(array[job_id]);
+  perform _review_dependents(array[job_id]) where was_cancelled;
   return 'discarded';
 end
 $$;
@@ -10621,53 +10720,18 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
 declare
   target queue;
-  other text;
-  dropped bigint := 0::bigint;
+  dropped bigint;
 begin
   perform _check_caller('drop_queue');
   perform _check_not_null('force', force);
   perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
-  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
-  if found then
-    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
-      using errcode = 'JQ004',
-        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
-        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
-  end if;
-  if not force and exists (
-    select from job j
-    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
-  then
-    raise exception 'the queue has jobs'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Wait for the jobs to finish, or use force => true.';
-  end if;
-  update queue q set current = false where q.version = target.version;
-  delete from subscription s where s.queue_id = target.id;
-  delete from dedup d where d.queue_id = target.id;
-  if force then
-    dropped := _remove_jobs(target.id, running => true);
-  end if;
-  perform _delete_queue_rows(target.id, null);
-  -- A locked row expires with its minute.
-  delete from queue_minute m
-  where m.ctid = any (array(
-    select o.ctid from queue_minute o
-    where o.minute > '-infinity' and o.queue_id = target.id
-    for update skip locked));
-  perform _warn_of_follow_up_queue(m.queue, m.named_by)
-  from _missing_follow_up_queues(10000) m
-  where m.queue = target.name;
-  perform _notify_queue_change(target, dropped => true);
+  dropped := _drop_queue(target, force);
+  -- This follows the test for live jobs, so that it sees a job that has died in the meantime.
+  perform _check_stranded_work(target) where not force;
   return dropped;
 end
 $$;
@@ -10864,42 +10928,20 @@ set jit = off
 as $$
 declare
   ended done_job;
-  target queue;
+  outcome text;
 begin
   perform _check_caller('restore_job');
   select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
   if not found then
-    select * into ended
-    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
-    for update;
-  end if;
-  if not found then
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif _is_superseded(job_id) then
-    return 'duplicate';
   end if;
-
-  select * into target from queue q where q.id = ended.queue_id and q.current;
-  if not found then
-    raise exception 'cannot restore a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', job_id),
-        hint = 'Enqueue its payload into another queue.';
+  outcome := _restore_cancelled_job(ended);
+  if outcome <> 'duplicate' then
+    perform _restore_dependents(array[job_id]);
   end if;
-  if ended.dedup_key is not null then
-    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
-      return 'duplicate';
-    end if;
-    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
-  end if;
-  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
-  if _cancelled_by(ended.restore_data) is null then
-    perform _warn_of_repeated_work(array[job_id]);
-  end if;
-  perform _delete_done_job(job_id);
-  return _insert_restored_job(ended);
+  return outcome;
 end
 $$;
 
@@ -11055,13 +11097,12 @@ returns text[]
 language sql
 immutable
 return case
-  when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
+  when filter ->> 'state' is null then '{job,dead_job,done_job}'::text[]
   else
     case when filter -> 'state' <question mark>| '{ready,scheduled,waiting,suspended,running}'
       or filter -> 'state' <question mark>| _substate_names() then array['job'] end
     || case when filter -> 'state' <question mark> 'dead' then array['dead_job'] end
-    || case when filter -> 'state' <question mark>| '{done,cancelled}'
-      then array['done_job', 'done_job_legacy'] end
+    || case when filter -> 'state' <question mark>| '{done,cancelled}' then array['done_job'] end
 end;
 
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
@@ -11223,6 +11264,7 @@ declare
     order by length(t) desc limit 1) end;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
+  needed_task constant jsonb := filter -> 'needs_task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
@@ -11235,23 +11277,21 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at, true as may_run
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null, d.dead_at
+      null, false, d.dedup_key, d.settings, null, d.dead_at, true
     from dead_job d
     union all
-    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+    select 'done_job', d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null, d.done_at
-    from (
-      select 'done_job' as source, * from done_job
-      union all
-      select 'done_job_legacy', * from done_job_legacy
-    ) d
+      null, false, d.dedup_key, d.settings, null, d.done_at,
+      -- A redrive restores the jobs that the death has cancelled.
+      d.restore_data <question mark> 'cause' and d.keep_until >= _until_cause_ends()
+    from done_job d
   ),
   selected as not materialized (
     select s.* from stored s where s.source = any (only_sources)
@@ -11303,6 +11343,14 @@ begin
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
+      and (needed_task is null or s.may_run and (needed_task = s.headers -> 'task'
+        or needed_task = (
+          select h.on_failure #> '{headers,task}' from failure_hook h where h.job_id = s.id)
+        -- A dead letter and a job in an outbox have the job that they stand for as their payload.
+        or (_is_dead_letter(s.payload)
+            or s.headers <question mark> 'queue' and s.payload <question mark>& '{id,payload,options}')
+          and needed_task in (
+            s.payload #> '{headers,task}', s.payload #> '{options,on_failure,headers,task}')))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
       and (only_reason is null or only_reason = case
@@ -11319,8 +11367,10 @@ begin
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        -- A pattern without causes selects all causes. The third form is _unambiguous_pattern's.
         select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
+          -- A whole message selects one variant of its pattern.
+          or only_pattern = _error_message(e.error)
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -11379,10 +11429,8 @@ begin
     return array(select j.id from job j where j.payload @> payload_has limit n);
   elsif source = 'dead_job' then
     return array(select d.id from dead_job d where d.payload @> payload_has limit n);
-  elsif source = 'done_job' then
-    return array(select d.id from done_job d where d.payload @> payload_has limit n);
   end if;
-  return null;
+  return array(select d.id from done_job d where d.payload @> payload_has limit n);
 end
 $$;
 
@@ -11772,7 +11820,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0.1.0';
+  return '0.12.0';
 end
 $$;
 
@@ -11876,7 +11924,7 @@ begin
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (
-      select from (table done_job union all table done_job_legacy) d
+      select from done_job d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;
@@ -11895,7 +11943,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0012';
+  return '0013';
 end
 $$;
 
@@ -12077,13 +12125,26 @@ return make_interval(secs => float8smaller(seconds, 1e12));
 create or replace function _serves_queue(queues text[], queue text)
 returns boolean
 language plpgsql
-immutable
+stable
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
   return queue collate "C" = any (queues) or exists (
     select from unnest(queues collate "C") p
-    where strpos(p, '*') > 0 and queue collate "C" like _like_pattern(p) escape '!');
+    where strpos(p, '*') > 0 and queue collate "C" like _like_pattern(p) escape '!'
+      and not exists (
+        select
+        from (
+          select s.name, s.current from queue s
+          where s.dead_letter_queue_id = (
+            select q.id from queue q where q.name = _serves_queue.queue collate "C" and q.current)
+          offset 0
+        ) s
+        where s.current and s.name like _like_pattern(p) escape '!'));
 end
 $$;
 
@@ -12221,6 +12282,9 @@ declare
   clock constant timestamptz := _now();
   task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('report_worker');
+  end if;
   if num_nulls(worker, stopped, every) > 0 then
     raise exception 'worker, stopped and every must not be null' using errcode = '22023';
   elsif length(instance) > 200 then
@@ -12571,6 +12635,7 @@ declare
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "reconfigure": ["ready", "scheduled", "waiting", "suspended", "running", "dead"],
+    "restore": ["cancelled"],
     "redrive": ["dead"],
     "replay": ["ready"],
     "discard": ["dead"]
@@ -12736,8 +12801,7 @@ begin
     return query select unnest(rejected), outcome;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(members));
   else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);
@@ -12811,6 +12875,10 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  -- A separate statement, so that the other actions take no lock on history.
+  if action = 'restore' and cursor is null then
+    max_id := (select max(d.id) from done_job d);
+  end if;
   if max_id - split_part(cursor, ':', 1)::bigint <= 1 and coalesce(earlier_matches, '') = '' then
     -- If that job does not match, the search would continue beyond the range.
     only_id := jsonb_build_object('ids', array[max_id]);
@@ -12848,11 +12916,13 @@ begin
     union all
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
+    select * from _restore_batch(selection, ids, dry_run) where action = 'restore'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay', 'discard') and not cascade
+    where action = 'discard'
     union all
     select * from _redrive_with_dependents(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay') and cascade
+    where action in ('redrive', 'replay')
   ) c (id, result) using (id)
   order by id;
 end
@@ -13006,9 +13076,7 @@ begin
   -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
-        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
-          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
       ahead[1], null::timestamptz;
   end if;
 end
@@ -13093,7 +13161,7 @@ begin
         format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
       return;
     elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
-      -- The failure matters unless on_dead is run, which is the default for a child.
+      -- The failure matters unless on_dead is run, which null means for a child.
       failed_id := coalesce(failed_id, edge.on_id);
     end if;
   end loop;
@@ -13346,32 +13414,32 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set lock_timeout = '100 ms'
 as $$
 declare
+  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
+  -- whose snapshots have the deleted rows and not their copies.
+  rows_are_unused constant boolean := _is_read_committed()
+    and current_setting('pgq_install.committed', true) is distinct from '0012';
   part regclass;
 begin
-  for part in select * from _empty_legacy_tables() loop
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_legacy'::regclass
+      and not _is_subscriber()
+      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
+  loop
+    -- Readers lock the parent first, so none can then be waiting for a child.
+    lock table only done_job_legacy in access exclusive mode;
     begin
-      execute format('lock table %s in access exclusive mode nowait', part);
       execute format('drop table %s', part);
-    exception when lock_not_available or dependent_objects_still_exist then
+    exception when dependent_objects_still_exist then
       null;
     end;
   end loop;
+exception when lock_not_available or deadlock_detected then
+  null;
 end
-$$;
-
-create or replace function _empty_legacy_tables()
-returns setof regclass
-language sql
-volatile
-set search_path from current
-as $$
-  select i.inhrelid::regclass
-  from pg_inherits i
-  where i.inhparent = 'done_job_legacy'::regclass
-    and pg_relation_size(i.inhrelid) = 0
-    and not _is_subscriber()
 $$;
 
 create or replace function _finish_release()
@@ -13481,6 +13549,7 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
+  perform _move_legacy_history();
   perform _drop_legacy_tables();
 end
 $$;
@@ -13503,14 +13572,15 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job']),
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
+          'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -13647,6 +13717,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A concurrent import of the same jobs must have ended before this one looks for them.
+  perform _lock_queue_table();
   skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
@@ -13759,6 +13831,10 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _import_schedule_records();
+  perform subscribe(l.fields ->> 'pattern', l.fields ->> 'queue')
+  from import_line l where l.type = 'subscription';
+  -- The queue is missing if it was so in the source, or if an earlier release wrote the export.
   perform _warn_of_follow_up_queue(h.name, 'an imported job')
   from (
     select distinct l.fields #>> '{on_failure,queue}'
@@ -13770,6 +13846,11 @@ begin
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
   where q.id = any (existing) and q.current;
+
+  insert into imported_job (queue_id, old_id, digest, job_id)
+  select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
+  -- A job is imported again if its tree is.
+  on conflict do nothing;
 
   delete from import_id where true;
   return query
@@ -13825,7 +13906,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -13861,7 +13942,9 @@ begin
   where case
     when l.id is not null then (l.fields ->> 'queue') is distinct from
       (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
-    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
+    when l.type in (
+      'dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts', 'subscription')
+    then
       l.fields ->> 'queue' not in (select v.name from versions v where v.current)
   end
   order by 1
@@ -13906,7 +13989,7 @@ begin
       when j.keep_done < '0' then 'keep_done'
       when not isfinite(j.enqueued_at) then 'enqueued_at'
       when octet_length(j.group_key) > 1000 then 'group_key'
-      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.on_dead not in ('run', 'cancel', 'hold', 'declared') then 'on_dead'
       when j.parent_id = j.id then 'parent_id'
       when type <> 'job' then null
       when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
@@ -13930,7 +14013,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
+      perform (given ->> 'paused_until')::timestamptz;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
@@ -13993,6 +14076,10 @@ begin
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
+    when 'schedule' then
+      perform _check_schedule_record(fields);
+    when 'subscription' then
+      perform _check_pattern(given ->> 'pattern');
     else
       null;
   end case;
@@ -14019,8 +14106,6 @@ declare
   crossing text;
   described bigint[];
 begin
-  -- A queue can be named twice.
-  queue_ids := array(select distinct unnest(queue_ids));
   select format('job %s of queue %s waits for job %s of queue %s',
     l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
     l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
@@ -14039,14 +14124,8 @@ begin
       using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
   end if;
 
-  described := array(
-    with recursive needed (id) as (
-      select unnest(queue_ids)
-      union
-      select q.dead_letter_queue_id
-      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
-    )
-    table needed);
+  described := _with_letter_queues(
+    queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
   return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
@@ -14054,8 +14133,7 @@ begin
     where o.queue_id = q.id and q.current),
     'paused', _is_paused(q.id, q.paused),
     'paused_until', case when q.current and _is_paused(q.id, q.paused)
-      then nullif(_pause_end(q.id), 'infinity') end,
-    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+      then nullif(_pause_end(q.id), 'infinity') end))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -14085,7 +14163,8 @@ begin
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
     || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
       else '{}' end
-    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || case when j.lease_until <= clock and not _is_refunded(j.id, j.token)
+      then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from (
     select x.*
@@ -14122,7 +14201,7 @@ begin
     select x.*
     from unnest(queue_ids) q (id)
     cross join lateral (
-      select * from (table done_job union all table done_job_legacy) r
+      select * from done_job r
       where r.queue_id = q.id and r.keep_until > clock
       offset 0
     ) x
@@ -14141,7 +14220,7 @@ begin
     select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
       j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
     from job j
-    where j.id = x.id and j.lease_until <= clock
+    where j.id = x.id and j.lease_until <= clock and not _is_refunded(j.id, j.token)
     offset 0
   ) e
   order by e.job_id, e.number;
@@ -14246,6 +14325,26 @@ begin
   from (select * from queue v where v.id = any (queue_ids) offset 0) q
   cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
   order by q.name, p.group_key, p.job_id;
+
+  if _is_moving() then
+    return;
+  end if;
+  return query
+  select (_to_record('schedule', (s.stored).queue, to_jsonb(s.stored)
+      - '{times,changed_at,tick_at,due_at,last_error}'::text[]
+      || jsonb_build_object(
+        'every', _fixed_interval((s.stored).every),
+        'paused', (s.stored).paused and not _is_paused_by_import(s.stored)))
+    || _json_field('payload', (s.stored).payload) || _json_field('headers', (s.stored).headers)
+    || _json_field('options', s.options))::text
+  from _exported_schedules(queue_ids) s
+  order by (s.stored).name;
+
+  return query
+  select _to_record('subscription', names ->> s.queue_id::text, to_jsonb(s) - 'created_at')::text
+  from unnest(queue_ids) q (id)
+  cross join lateral (select * from subscription k where k.queue_id = q.id offset 0) s
+  order by s.queue_id, s.pattern;
 end
 $$;
 
@@ -14270,7 +14369,7 @@ begin
     continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder
-        using errcode = 'JQ004', hint = 'Check whether the jobs were already imported.';
+        using errcode = 'JQ004', hint = 'Delete that job, or edit the external id in the file.';
     end if;
     perform _assign_external_id(wanted.queue_id, wanted.external_id, _imported_id(wanted.job_id));
   end loop;
@@ -14313,7 +14412,8 @@ begin
       and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
-    continue when holder is not null and (wanted.expired or not wanted.live);
+    continue when holder is not null
+      and (wanted.expired or not wanted.live or wanted.until <= clock);
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';
@@ -14390,7 +14490,6 @@ declare
   existing bigint[] := '{}'::bigint[];
   source record;
 begin
-  perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
       r.current, l.fields -> 'options' as options,
@@ -14448,11 +14547,6 @@ begin
   from import_id i
   cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
   where i.kind = 'queue' and q.id <> all (existing);
-  insert into given_retry_limit
-  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
-  from import_line l
-  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
-    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)
@@ -14520,6 +14614,8 @@ begin
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
       ('unpark', 'passed_over', '{queue}'),
+      ('schedule', null, '{name,queue,misfire,overlap,priority,payload,paused}'),
+      ('subscription', null, '{queue,pattern}'),
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
@@ -14529,9 +14625,16 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
+    -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
+    known := known || '{retry_limit_given,paused_until}'::text[];
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
+  elsif type = 'schedule' then
+    known := array(
+      select a.attname::text from pg_attribute a
+      where a.attrelid = 'schedule'::regclass and a.attnum > 0 and not a.attisdropped
+        and a.attname not in ('times', 'changed_at', 'tick_at', 'due_at', 'last_error')
+    ) || 'options'::text;
   end if;
 end
 $$;
@@ -14562,16 +14665,13 @@ begin
   perform _check_caller('export_jobs');
   perform _check_options(options);
   queue_ids := case when queues is null then array(select distinct q.id from queue q)
-    else array(select (_find_queue(u.name)).id from unnest(queues) u (name)) end;
+    else _queues_to_export(queues) end;
   return query select '{"type": "header", "format": "pgq_sql.export", "version": 1}'::text;
   return query select _export_records(queue_ids);
   get diagnostics records = row_count;
+  -- Version 1 of the format requires `omitted`.
   return query
-  select jsonb_build_object('type', 'end', 'records', records, 'omitted', jsonb_build_object(
-    'schedules', case when queues is null then (select count(*) from schedule)
-      else (select count(*) from schedule s where s.queue = any (queues collate "C")) end,
-    'subscriptions', (
-      select count(*) from subscription s where s.queue_id = any (queue_ids))))::text;
+  select jsonb_build_object('type', 'end', 'records', records, 'omitted', '{}'::jsonb)::text;
 end
 $$;
 
@@ -14633,13 +14733,14 @@ begin
   insert into import_line select * from unnest(batch);
   perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
+    -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
       jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ <question mark> (@ > 0)') o (value)
     where l.type = 'end';
     return query select * from _apply_import();
     if omitted is not null then
-      raise warning 'an export has no schedules or subscriptions'
+      raise warning 'the release that wrote this export omitted schedules and subscriptions'
         using errcode = '01JQ1',
           detail = format('omitted %s', omitted),
           hint = 'Create those that this database lacks with schedule and subscribe.';
@@ -15049,24 +15150,28 @@ declare
   clock constant timestamptz := _now();
   max_side_rows constant integer := least(n, 100);
   target queue;
+  writes bigint;
 begin
   -- A group's backlog that stalls the head would hide the expired leases behind it.
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
-    perform _park_group_backlog(target, 100);
+    writes := _job_writes();
+    perform _park_blocked_groups(target, 100, write_limit => writes + (_budget_left('parking')).n);
+    perform _spend_budget('parking', _job_writes() - writes);
   end if;
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
 
-  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
-  -- passes all deleted rows that a held snapshot can see.
+  -- Side rows and expired history are not indexed by queue. A session checks them only once a
+  -- minute, because the scan passes all deleted rows that a held snapshot can see.
   if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
     perform _spend_budget('shared', max_side_rows);
-    if _sweep_side_rows(max_side_rows) then
+    -- Unlike OR, the array runs both tasks.
+    if true = any (array[_sweep_side_rows(max_side_rows), _trim_unswept_history(clock)]) then
       return true;
     end if;
     perform _record_side_row_sweep(clock);
@@ -15134,11 +15239,16 @@ as $$
 declare
   clock constant timestamptz := _now();
   n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  n_late constant integer := least(n, (_budget_left('late')).n);
   bounds mark := _sweep_bounds(lane_id, clock);
+  searched mark;
+  recovery_cursor mark;
   horizon timestamptz;
   locked record;
+  refunded bigint[];
   failed bigint[];
   errors text[];
+  cancelled bigint[];
 begin
   -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
   -- later statements see all jobs before it.
@@ -15147,21 +15257,46 @@ begin
     -- Jobs lie below the tail if they were enqueued after the clock was set back.
     bounds.tail := '-infinity';
   end if;
+  -- A backlog of expired or late jobs can be longer than one search. The next search continues
+  -- where that one stopped, so that the leases behind the backlog do not wait for it.
+  searched := bounds;
+  select * into recovery_cursor from _watermark(_recovery_cursor_id(lane_id));
+  if (recovery_cursor.tail, recovery_cursor.tail_id) > (bounds.tail, bounds.tail_id) then
+    searched.tail := recovery_cursor.tail;
+    searched.tail_id := recovery_cursor.tail_id;
+  end if;
 
   -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
   -- max_crashes. A `late` job was committed after the head had passed it.
-  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  locked := _lock_recoverable_jobs(lane_id, searched, n, n_late, n_past_head, clock);
+  if coalesce(locked.stopped_id, recovery_cursor.tail_id) is not null then
+    perform _move_recovery_cursor(lane_id, locked.stopped_at, locked.stopped_id);
+  end if;
+  if whole and searched.tail_id <> bounds.tail_id and locked.stopped_id is null then
+    -- Leases before the cursor may have expired too, so the caller must sweep again.
+    perform _spend_budget('search', (_budget_left('search')).n);
+  end if;
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
     -- call, and the jobs beyond it stay as they are.
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
-  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  -- An expired lease is a failed attempt, unless its consumer has announced its stop.
+  -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
-    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    refunded := array(
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+    failed := array(
+      select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
+      order by 1);
     errors := _expiry_errors(failed);
     perform _record_errors(failed, errors);
+    cancelled := _cancel_superseded(failed, errors);
+    if cancelled <> '{}' then
+      locked.retryable := _without_ids(locked.retryable, cancelled);
+      locked.exhausted := _without_ids(locked.exhausted, cancelled);
+    end if;
   end if;
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
@@ -15174,11 +15309,17 @@ begin
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
+  if refunded <> '{}' then
+    -- As in release_many, this follows the refund, because it reads the number of attempts.
+    recovered := recovered - cardinality(_cancel_superseded(refunded, null));
+  end if;
 
   -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
+  -- _recover_late_jobs may have used the limit on late jobs, and needs no further search.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
-    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+    unfinished => coalesce(cardinality(failed || refunded), 0) >= n or late >= greatest(n_late, 1)
+      or locked.stopped_id is not null or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -15210,9 +15351,9 @@ declare
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('late')).n));
   if late > 0 then
-    perform _spend_budget('leases', late);
+    perform _spend_budget('late', late);
   end if;
   for lane in
     select l.id
@@ -15232,7 +15373,7 @@ begin
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
     -- _jobs_within_budget has already charged the exhausted jobs.
-    perform _spend_budget('leases', swept.recovered + swept.late);
+    perform _spend_budget('leases', swept.recovered), _spend_budget('late', swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
@@ -15343,16 +15484,8 @@ declare
     select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
 begin
   return query
-  with delayed as materialized (
-    select q.name, b.waited,
-      -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
-      case
-        when served <> '{}' and _serves_queue(served, q.name) then true
-        when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
-          then true
-        when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
-        else not _no_idle_consumer(q.id)
-      end as attended
+  with waiting as materialized (
+    select q as target, q.id, q.name, b.waited, p.grace
     from queue q
     cross join lateral (
       select case when (select * from _has_group_limits(q.id))
@@ -15363,13 +15496,37 @@ begin
     cross join lateral (
       select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
     ) p (grace)
-    where q.current and not _is_paused(q.id, q.paused) and b.waited > p.grace
+    where q.current and not _is_paused(q.id, q.paused) and b.waited is not null
+  ), unserved as materialized (
+    select * from waiting d where not (served <> '{}' and _serves_queue(served, d.name))
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
     'Start a worker for the queue, or check the queue names of the running workers.'
-  from delayed d
-  where not d.attended
+  from unserved d
+  cross join lateral (
+    select max(case when r.stopped then r.last_seen_at else r.silent_at end) as at,
+      array_agg(r.worker) filter (where not r.stopped) as silent
+    from worker_report r
+    where (r.stopped or r.silent_at < clock)
+      and r.last_seen_at < clock - d.grace
+      and _serves_queue(r.queues, d.name)
+  ) ended
+  -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+  where case
+    -- The recovery of a job restarts its wait, so the job of a silent worker counts at once.
+    when d.waited <= d.grace and (ended.silent is null or not exists (
+      select from _queue_lanes(d.id, clock) l, _first_jobs(l.id, l.tail, clock, 1) j
+      where coalesce(j.worker, (
+        select e.worker from job_error e where e.job_id = j.id order by e.number desc limit 1)
+      ) = any (ended.silent))) then false
+    when exists (select from queue o where o.dead_letter_queue_id = d.id and o.current) then false
+    when (
+      select *
+      from _has_evidence_of_claims(d.target, clock - d.grace, clock, ended.at, ended.silent)
+    ) then false
+    else _no_idle_consumer(d.id)
+  end
   order by d.name)
   union all
   (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
@@ -15389,7 +15546,8 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from delayed d where _serves_queue(w.queues, d.name))
+      and exists (
+        select from waiting d where d.waited > d.grace and _serves_queue(w.queues, d.name))
   end
   order by w.worker);
 
@@ -15421,9 +15579,9 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
-  return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();
@@ -15496,6 +15654,7 @@ set jit = off
 as $$
 declare
   selected record;
+  parking_stopped_in bigint;
   swept record;
   expired bigint;
   repaired bigint;
@@ -15506,10 +15665,15 @@ declare
   queues_left boolean;
   unfinished boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep');
+  end if;
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
 
   selected := _select_queues_to_sweep(n);
+  -- Parking comes first, so that claims can still do the other tasks while it runs.
+  parking_stopped_in := _park_backlogs(selected.ids, n);
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
@@ -15519,12 +15683,19 @@ begin
   side_rows_left := _sweep_side_rows(n);
   repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
+  -- A downgrade drops the view dormant_schedules, which would make a running sweep fail.
+  perform _delete_dormant_schedules(array(
+    select s.name
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.dormant_since < _now() - interval '30 days'
+    limit n));
   fired := _fire_due_schedules(n);
   -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
 
-  queues_left := _advance_sweep_cursor(
-    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  queues_left := _advance_sweep_cursor(selected.ids, selected.ends_pass, selected.earlier_work_left,
+    coalesce(swept.first_at_limit, parking_stopped_in));
   -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
   unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
     or (_budget_left('history')).bytes <= 0;
@@ -15537,7 +15708,7 @@ begin
     ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
     ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
-  -- The count is n, because older callers repeat while any count reaches n.
+  -- The count is n, so that a caller can also repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
@@ -15555,11 +15726,16 @@ set jit = off
 as $$
 declare
   target_id constant bigint := (_find_queue(queue)).id;
+  parking_is_left boolean;
   expired bigint;
   swept record;
   fired record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('sweep_queue');
+  end if;
   perform _begin_sweep('sweep_queue', n);
+  parking_is_left := _park_backlogs(array[target_id], n) is not null;
   swept := _sweep_whole_queue(target_id, n);
   expired := _expire_in_queue(target_id, n, whole => true);
   fired := _fire_due_schedules(n, target_id);
@@ -15568,7 +15744,8 @@ begin
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
     ('fired', fired.enqueued);
   return query
-  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
+  select 'unfinished', n::bigint
+  where n > 0 and (parking_is_left or _budget_is_spent() or fired.unfinished);
 end
 $$;
 
@@ -15597,179 +15774,6 @@ begin
     return _order_candidates(ungrouped, '{}', true);
   end if;
   return _lock_group_batch(target, key, tail, n);
-end
-$$;
-
-create or replace function _evaluate_deps(ids bigint[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  free bigint;
-  early bigint;
-  dependent record;
-  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
-  locked constant bigint[] := array(
-    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
-  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
-begin
-  perform _park_dependents(locked);
-  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
-  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
-    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
-    perform _apply_on_dead(array[dependent.id]);
-    exit when _writes_left() = 0;
-  end loop;
-  update job j
-  set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
-  where j.id = any (locked)
-    and not _is_parked(j.turn)
-    and j.run_at < 'infinity'
-    and j.lease_until is null
-    and not _has_unmet_deps(j.id, j.on_dead);
-  get diagnostics free = row_count;
-  update job j
-  set turn = case when j.group_key is not null then j.turn end, children = 0
-  where j.id = any (locked)
-    and j.run_at <= clock
-    and j.lease_until is null
-    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
-      select bool_and(l.child)
-      from link l
-      cross join lateral (select from job x where x.id = l.on_id offset 0) x
-      where l.job_id = j.id and l.outcome is null) end;
-  get diagnostics early = row_count;
-  -- A job whose prerequisites are all locked remains unevaluated.
-  perform _record_progress(queue_id)
-  where cardinality(locked) > (
-    select count(*) from job j
-    where j.id = any (locked)
-      and j.run_at <> 'infinity'
-      and _needs_evaluation(j.linked, j.children));
-  return free + early;
-end
-$$;
-
-create or replace function _evaluate_group_heads(target queue, groups text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  tail constant timestamptz := _queue_tail(target.id, clock);
-  evaluated bigint[];
-  candidates bigint[];
-begin
-  for round in 1..10 loop
-    candidates := array(
-      select x.id
-      from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
-        state (turn, since)
-      cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) >= state.since
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
-      ) x
-      where x.unevaluated
-      limit _writes_left());
-    exit when candidates in ('{}', evaluated);
-    perform _evaluate_deps(candidates);
-    evaluated := candidates;
-  end loop;
-end
-$$;
-
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  max_reach constant integer := 1000;
-  clock timestamptz := _now();
-  reach bigint := n::bigint + 10;
-  candidates bigint[];
-  ready bigint;
-  unparked boolean := false;
-begin
-  if _pending_link_flags() is not null then
-    perform _flag_linked(_pending_link_flags());
-  end if;
-  perform _reserve_writes(n);
-  loop
-    -- The jobs are in the order of a claim, because the budget may cover only the first.
-    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
-      count(*) filter (where not r.unevaluated)
-    into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
-        and _last_lane(_evaluate_lane_heads.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-      limit reach
-    ) r;
-    if candidates is not null then
-      ready := ready + _evaluate_deps(candidates);
-    end if;
-    exit when ready >= n or _writes_left() = 0;
-    if candidates is not null and reach < max_reach then
-      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
-      -- make the worker sleep.
-      reach := least(10 * reach, max_reach);
-    else
-      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
-      -- needs a new time.
-      exit when unparked or not _unpark_for_claim(queue_id);
-      unparked := true;
-      perform _reserve_writes(n);
-      clock := _now();
-    end if;
-  end loop;
 end
 $$;
 
@@ -16025,8 +16029,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
-  -- the count of crashes pass to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start,
+  -- the count of crashes and an exemption from it pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -16041,6 +16045,16 @@ begin
     returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
+  ), still_exempt as (
+    insert into stopping_lease (job_id, token)
+    select v.id, case when s.token > 0 then v.token else -v.token end
+    from revoked v
+    cross join lateral (
+      select e.token from stopping_lease e
+      where e.job_id = v.id and e.token in (v.token - 1, 1 - v.token)
+      offset 0
+    ) s
+    on conflict do nothing
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
@@ -16304,7 +16318,10 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
+  if _is_open_to_public() then
+    perform _check_caller('claim');
+  end if;
+  return query select * from _run_claim(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -16320,6 +16337,9 @@ declare
   polled record;
   target queue;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('claim_delay_ms');
+  end if;
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
       using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
@@ -16361,7 +16381,10 @@ security definer
 set search_path from current
 as $$
 begin
-  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
+  if _is_open_to_public() then
+    perform _check_caller('claim_group');
+  end if;
+  return query select * from _run_claim(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -16395,6 +16418,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues');
+  end if;
   return query select * from _poll_queues(queues, expects_commits => false);
 end
 $$;
@@ -16411,8 +16437,11 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pop');
+  end if;
   -- The lease is fixed, because the queue's own could expire during this call.
-  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
+  for taken in select * from _run_claim(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;
@@ -16476,6 +16505,9 @@ declare
   commit_check_at timestamptz;
   next_claim record;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('settle_and_claim');
+  end if;
   -- 1. Check the options. Unknown ones are rejected in stage 4.
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
@@ -16534,12 +16566,12 @@ begin
     if options -> 'defer_maintenance' = 'true' then
       perform _set_deferred_maintenance(true);
     end if;
-    -- If n is 0, only the first branch rejects a missing queue. Released versions do not reject it
-    -- in a call with max_bytes.
+    -- If n is 0, only the first branch rejects a missing queue. A call with max_bytes then only
+    -- settles, even if the queue was dropped.
     if has_one_queue and (n > 0 or max_bytes is null) then
       return query
       select 'claimed', 1::bigint, c.*
-      from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+      from _run_claim(queues[1], worker, n, visibility_timeout, max_bytes) c;
     else
       perform _check_queue_list(queues, limits, by_group), _check_options(unknown_options);
       return query select * from _claim_from_queues(
@@ -16585,6 +16617,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_begin');
+  end if;
   perform pg_advisory_lock_shared(_idle_lock_key(target.id));
   return _channel(target.id);
 end
@@ -16601,6 +16636,9 @@ as $$
 declare
   target constant queue := _find_queue(queue);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_end');
+  end if;
   if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
     raise exception 'this session is not waiting on the queue'
       using errcode = 'JQ004',
@@ -16674,7 +16712,10 @@ begin
   r.parent_id := coalesce((item ->> 'parent_id')::numeric::bigint, r.parent_id);
   if item <question mark>| '{dedup_mode,dedup_for,dedup_max_wait}' then
     r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
-    r.dedup_for := coalesce(_duration_option(item, 'dedup_for'), r.dedup_for);
+    if _duration_option(item, 'dedup_for') is not null then
+      -- As written, because _check_alignment rejects months.
+      r.dedup_for := (item ->> 'dedup_for')::interval;
+    end if;
     r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
       case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
   end if;
@@ -16787,9 +16828,7 @@ as $$
       from attempt_start s where s.job_id = j.id and s.token = j.token),
     (select r.deadline - r.max_run_time
       from run_limit r where r.job_id = j.id and r.token = j.token),
-    case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
-        < pg_sequence_last_value('starts_known_from')) is not true
-      and j.worker <> 'pop'
+    case when j.worker <> 'pop'
       and not exists (
         select from custom_lease c
         where c.queue_id = _queue_of(j.lane_id)
@@ -16843,7 +16882,6 @@ declare
   place integer := 0;
   detail text;
   hint text;
-  misplaced_option text;
 begin
   if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
     else items is not null end)
@@ -16877,10 +16915,9 @@ begin
       requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
-      misplaced_option = column_name;
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, column = misplaced_option, datatype = place,
+      using errcode = sqlstate, datatype = place,
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;
@@ -16953,7 +16990,8 @@ begin
     return (_budget_left('leases')).n = 0;
   end if;
   return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    select
+    from unnest('{lanes,leases,late,search,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;
@@ -17041,6 +17079,7 @@ begin
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
+  perform _begin_move();
   return ids;
 end
 $$;
@@ -17217,6 +17256,7 @@ as $$
 declare
   allowed constant record := _budget_left('dead');
   bytes bigint;
+  has_many_dependents boolean;
 begin
   if coalesce(cardinality(ids), 0) = 0 then
     return 0::bigint;
@@ -17236,9 +17276,21 @@ begin
   if ids is null then
     return 0::bigint;
   end if;
+  has_many_dependents := exists (
+    select from link l where l.on_id = any (ids) and l.on_id > 0 offset _unpark_batch());
+  if has_many_dependents then
+    -- Later calls read the links in batches; see _review_next_dependents.
+    insert into passed_over (queue_id, job_id, group_key)
+    select d.queue_id, d.id, '-1' from dead_job d
+    where d.id = any (ids)
+      and exists (select from link l where l.on_id = d.id and l.on_id > 0 offset 0);
+  end if;
   delete from dead_job d where d.id = any (ids);
   perform _spend_budget('dead', cardinality(ids), bytes);
   perform _delete_side_rows(ids);
+  if not has_many_dependents then
+    perform _review_within_budget(c.ids) from _cancelled_for(ids) c (ids) where c.ids <> '{}';
+  end if;
   return cardinality(ids)::bigint;
 end
 $$;
@@ -17258,7 +17310,7 @@ declare
   unfinished bigint[];
   finished bigint[];
 begin
-  perform _lock_queue_table();
+  perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
@@ -17278,10 +17330,8 @@ begin
     delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
-  ), legacy as (
-    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
   )
-  select array(table live union all table dead), array(table done union all table legacy)
+  select array(table live union all table dead), array(table done)
   into unfinished, finished;
   if new_shard is not null then
     -- get_result also finds a job through the error history of its dead letter.
@@ -17302,7 +17352,7 @@ begin
     join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
     order by j.id
     for update of j), 'queue dropped');
-  perform drop_queue(n) from unnest(names) n;
+  perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d
@@ -17360,6 +17410,10 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between _recovery_cursor_id(first_lane) and _recovery_cursor_id(last_lane)
+    limit n for update skip locked));
   delete from passed_producer d where d.ctid = any (array(
     select x.ctid from passed_producer x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -17380,6 +17434,8 @@ begin
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
     where x.queue_id = queue_id limit n for update skip locked));
+  delete from imported_job d where d.ctid = any (array(
+    select x.ctid from imported_job x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end
@@ -17606,9 +17662,22 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  job_options constant jsonb := (
-    select o.options from schedule_option o where o.schedule = due.name);
+  frequent_attempts constant integer := 5;
+  job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
+  target queue;
 begin
+  -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
+  -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
+  if _is_frequent(due, tick) then
+    target := _find_queue(due.queue);
+    if due.max_attempts is null and target.max_attempts > frequent_attempts then
+      due.max_attempts := frequent_attempts;
+    end if;
+    if target.keep_dead >= _longest_duration() then
+      job_options := jsonb_build_object('keep_dead', _keep_unwanted())
+        || coalesce(job_options, '{}');
+    end if;
+  end if;
   select e.job_id, e.outcome into job_id, outcome
   from enqueue(
     due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
@@ -17654,6 +17723,8 @@ as $$
       '(queue_id, dead_until, writer)'),
     ('death_count_pkey', 'death_count', 'primary',
       '(queue, minute, xact)'),
+    ('declared_schedule_pkey', 'declared_schedule', 'primary',
+      '(schedule)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
@@ -17701,6 +17772,10 @@ as $$
       '(old_id, kind)'),
     ('import_line_type', 'import_line', 'plain',
       '(type)'),
+    ('imported_job_pkey', 'imported_job', 'primary',
+      '(queue_id, old_id, digest)'),
+    ('imported_job_copy', 'imported_job', 'plain',
+      '(job_id)'),
     ('job_pkey', 'job', 'primary',
       '(id)'),
     ('job_claim', 'job', 'plain',
@@ -17744,6 +17819,10 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('operator_action_pkey', 'operator_action', 'primary',
+      '(key)'),
+    ('operator_action_age', 'operator_action', 'plain',
+      '(began_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -17796,6 +17875,8 @@ as $$
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
       '(schedule)'),
+    ('schedule_report_pkey', 'schedule_report', 'primary',
+      '(instance)'),
     ('step_failure_pkey', 'step_failure', 'primary',
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
@@ -17989,6 +18070,8 @@ begin
       where o.schedule = any (names)
         or o.state = 'pruned' and o.queues && queues
           and not exists (select from schedule s where s.name = o.schedule)),
+    'declared_schedule', array(
+      select d::text from declared_schedule d where d.schedule = any (names)),
     'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
     'schedule_declaration', array(
       select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
@@ -18015,7 +18098,7 @@ begin
     union all
     select d.id, null from dead_job d where d.queue_id = q.id
     union all
-    select d.id, d.outcome from (table done_job union all table done_job_legacy) d
+    select d.id, d.outcome from done_job d
     where d.queue_id = q.id and d.keep_until > clock
     offset 0
   ) x
@@ -18188,50 +18271,6 @@ as $$
     where x.lease_until is null
       and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
     limit n)
-$$;
-
-create or replace function _group_can_start(target queue, key text, tail timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock timestamptz := _now();
-  can_start boolean := false;
-begin
-  if target.group_limit < unlimited() and exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
-      offset target.group_limit - 1)
-    or exists (
-      select from dead_job d
-      where d.queue_id = target.id and d.group_key = key and d.blocks
-      offset 0)
-  then
-    return false;
-  end if;
-  perform _evaluate_group_heads(target, array[key]);
-  begin
-    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
-      clock := _now();
-      can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
-    end if;
-    -- Only a rollback releases the locks.
-    raise exception 'the test of the group has ended' using errcode = 'JQ004';
-  exception when sqlstate 'JQ004' then
-    return can_start;
-  end;
-end
 $$;
 
 create or replace function _group_findings()
@@ -18409,38 +18448,6 @@ begin
     order by coalesce(j.resume_at, j.run_at) desc, j.id desc
     offset 0);
 end
-$$;
-
-create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and m.busy
-  ) or exists (
-    select
-    from (
-      select t.counted_until from throttle t where t.queue_id = target.id
-      order by t.seq desc limit 1
-    ) latest
-    where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since - interval '5 minutes'
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
-    where j.lease_until > clock)
 $$;
 
 create or replace function _has_side_rows(j job)
@@ -18656,6 +18663,9 @@ begin
       using errcode = 'JQ004', detail = format('schedule "%s"', taken),
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
+  delete from declared_schedule d where d.schedule = any (names);
+  insert into declared_schedule
+  select (r::declared_schedule).* from jsonb_array_elements_text(exported -> 'declared_schedule') r;
   insert into schedule select * from unnest(moved);
   -- A DELETE on the view schedules leaves the options behind.
   delete from schedule_option o where o.schedule = any (names);
@@ -18873,9 +18883,6 @@ begin
   on conflict on constraint job_step_pkey do nothing;
   if not found then
     return false;
-  elsif schema_version() < '0003' then
-    -- A downgrade that found no steps has committed since this call began.
-    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
   elsif not is_signal and exists (
     select from step_failure f
     where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
@@ -18915,6 +18922,7 @@ as $$
       ('poll_queues', 'function', '{worker}', '0002', 'worker'),
       ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
       ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
       ('ack', 'function', '{worker}', '0001', 'worker'),
       ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
       ('ack_many', 'function', '{worker}', '0001', 'worker'),
@@ -18927,6 +18935,7 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('report_outage', 'function', '{worker}', '0013', 'worker'),
       ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
       ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
@@ -18961,10 +18970,13 @@ as $$
       ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
       ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
       ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),
@@ -19017,6 +19029,7 @@ as $$
       ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
@@ -19042,6 +19055,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
       ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -19290,7 +19304,10 @@ declare
   allowed constant record := _budget_left(task);
   -- Only the budget of a claim has `statement`.
   is_claim constant boolean := budget <question mark> 'statement';
-  cost constant integer := case when budget <question mark> 'catching_up' then _cost_of_ending() else 1 end;
+  -- A claim ends a small backlog whole, which a consumer that soon stops would otherwise leave. A
+  -- large one takes many claims in any case, so each ends fewer jobs to stay short.
+  cost constant integer :=
+    case when is_claim and cardinality(ids) >= allowed.n then _cost_of_ending() else 1 end;
   taken bigint[];
   spent_rows bigint := 0::bigint;
   spent_bytes bigint := 0::bigint;
@@ -19877,6 +19894,9 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  is_forever constant boolean := (
+    select q.keep_dead >= _longest_duration()
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
   ids bigint[];
   outdated tid[];
 begin
@@ -19885,7 +19905,10 @@ begin
   into ids, outdated
   from (
     select p.ctid, p.job_id, exists (
-      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+      select from dead_job d
+      where d.id = p.job_id and coalesce(d.redrives, 0) = p.redrives
+        and (is_forever or _own_keep_dead(d.id, d.redrives) is not null)
+      offset 0) as applies
     from dead_purge p
     where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
     order by p.purge_at
@@ -19905,7 +19928,7 @@ begin
     from dead_job d
     where d.id = any (ids)
       and not d.blocks
-      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+      and clock - d.dead_at > coalesce(_own_keep_dead(d.id, d.redrives), _keep_unwanted())
     for update skip locked));
 end
 $$;
@@ -19943,8 +19966,6 @@ begin
     return _delete_dead_jobs(ids);
   end if;
 
-  -- A job that died under release 0002 has no row in dead_purge.
-  perform _schedule_dead_purges(kept);
   step := _purge_dead_range(queue_id, start, last_at, n);
   perform _spend_budget('dead', cardinality(kept));
   if step.complete then
@@ -20371,7 +20392,7 @@ declare
   delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
   item loose_end;
 begin
-  if release(job_id, token, delay) <> 'released' then
+  if release(job_id, token, delay) not in ('released', 'cancelled') then
     return 'lost';
   end if;
   update job j
@@ -20387,6 +20408,8 @@ begin
   if found then
     update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
     perform _unpark_group_jobs(array[item]);
+  else
+    perform _yield_slot_to_children(job_id);
   end if;
   return 'waiting';
 end
@@ -20496,6 +20519,16 @@ begin
           select from link l
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
+    -- As a safeguard, review some jobs that are kept for a cause that has returned or is deleted. A
+    -- deletion does not see a concurrent cancellation, and drop_queue deletes deferred reviews.
+    perform _defer_reviews(array(
+      select g.id
+      from unnest(gone[1:100]) g (id)
+      where case when exists (
+          select from done_job d
+          where d.id = g.id and d.keep_until = _until_cause_ends() offset 0)
+        then _cause_kept_until(g.id) is distinct from _until_cause_ends() end
+        and g.id not in (select p.job_id from passed_over p where p.job_id is not null)));
   end if;
   -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then
@@ -20560,25 +20593,19 @@ set jit = off
 as $$
 declare
   waiting boolean;
-  unused bigint;
   stamp timestamptz;
   times record;
 begin
   delete from step_failure f where f.job_id = replaced.id;
-  select bool_or(s.signal is not null and s.outcome is null),
-    count(*) filter (where s.is_signal and s.outcome is null)
-  into waiting, unused
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
   from job_step s where s.job_id = replaced.id;
   if waiting is null then
     return replaced;
   end if;
-  if unused > 0 then
-    raise warning 'the replacement deleted signals that the job had not received'
-      using errcode = '01JQ1',
-        detail = format('job %s, signals: %s', replaced.id, unused),
-        hint = 'Send them again if they also apply to the new payload.';
-  end if;
-  delete from job_step s where s.job_id = replaced.id;
+  delete from job_step s
+  where s.job_id = replaced.id and not (s.depth = 0 and s.is_signal and s.outcome is null);
+  -- The row by which sweeps found the remaining signals may have been deleted.
+  update job_step s set sweep_at = _now() where s.job_id = replaced.id and s.sweep_at is null;
   delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
@@ -20612,7 +20639,10 @@ begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
+    -- Each window admits a job, so the job of an earlier window is neither kept nor replaced.
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))
+      or (replaces or frees_on_claim) and _window_has_ended(target.id, dedup_key))
+    then
       if not replaces then
         outcome := 'existing';
         return;
@@ -20681,8 +20711,10 @@ begin
   insert into dead_purge (job_id, redrives, queue_id, purge_at)
   select d.id, d.redrives, d.queue_id, d.dead_at + d.keep_dead
   from (
-    select x.id, x.redrives, x.queue_id, x.dead_at, x.blocks,
-      _own_keep_dead(x.id, x.redrives) as keep_dead
+    select x.id, coalesce(x.redrives, 0) as redrives, x.queue_id, x.dead_at, x.blocks,
+      coalesce(_own_keep_dead(x.id, x.redrives), case
+        when x.reason = 'expired' or x.reason = 'parent died' and _died_of_expiry(x.id)
+        then _keep_unwanted() end) as keep_dead
     from dead_job x
     where x.id = any (ids)
     offset 0
@@ -20824,25 +20856,32 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, false
         from job j
         where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, false
         from dead_job d
         where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
-        from (table done_job union all table done_job_legacy) d
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome <> 'acked'
+        from done_job d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, cancelled)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
         and s.settings = (l.fields ->> 'settings')::bigint
         and s.payload = l.fields -> 'payload'
         and s.headers is not distinct from l.fields -> 'headers'
-        and (s.ran or l.type <> 'job'))
+        and not (s.cancelled and l.type = 'job'))
+    union
+    select k.old_id
+    from _jobs_to_import() k
+    where exists (
+      select from imported_job i
+      where (i.queue_id, i.old_id, i.digest) = (k.queue_id, k.old_id, k.digest)
+      offset 0)
     union
     select r.job_id
     from import_line l
@@ -21002,8 +21041,6 @@ begin
   leased.token := ended.token;
   leased.lane_id := _lane_id(ended.queue_id);
   leased.settings := ended.settings;
-  leased.run_at := ended.run_at;
-  leased.enqueued_at := ended.enqueued_at;
   leased.worker := ended.worker;
   leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
   return (select s.started_at from _attempt_start(leased) s);
@@ -21411,6 +21448,7 @@ declare
   any_waiting boolean;
   unparked bigint;
   cost bigint;
+  to_review bigint[];
   processed bigint := 0::bigint;
 begin
   for batch in
@@ -21422,6 +21460,13 @@ begin
     for update skip locked
   loop
     delete from passed_over p where p.ctid = batch.ctid;
+    processed := processed + 1;
+    if batch.first_id < 0 then
+      allowed := allowed
+        - _cost_of_review() * _review_next_dependents(queue_id, batch.job_id, -batch.first_id);
+      exit when allowed <= 0;
+      continue;
+    end if;
     select count(*), coalesce(array_agg(w.job_id order by w.job_id) filter (where j.is_own), '{}'),
       bool_or(j.is_own and j.is_waiting)
     into links, dependents, any_waiting
@@ -21440,10 +21485,14 @@ begin
     -- Locked jobs are deferred again. They cost nothing, so that they do not delay later batches.
     cost := case when any_waiting and unparked = 0 then 0 else greatest(unparked, links / 4) end;
     perform _spend_budget('dependents', cost);
-    processed := processed + 1;
+    if batch.first_id is null then
+      to_review := to_review || batch.job_id;
+      cost := cost + _cost_of_review();
+    end if;
     allowed := allowed - cost::integer;
     exit when allowed <= 0;
   end loop;
+  perform _review_within_budget(to_review) where to_review is not null;
   return processed;
 end
 $$;
@@ -21476,7 +21525,11 @@ begin
     stamp := _register_job_lanes(ids);
     update job j
     set run_at = greatest(j.resume_at, stamp),
-      resume_at = null,
+      -- A successor keeps its position, so that its wait does not change the order of its group.
+      resume_at = case when j.dedup_key is not null and j.group_key is not null then (
+        select j.resume_at from link l
+        where l.job_id = j.id and -l.on_id = -j.waits_for
+          and _is_predecessor_link(l.child, l.result)) end,
       turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
       waits_for = null,
@@ -21552,16 +21605,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  old_key constant bigint := _limits_lock_key_0003(target.id);
   clock timestamptz;
   woke boolean;
 begin
   -- test point: wake groups lock
   perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
-  -- Wait for claims of release 0003 that have postponed jobs. Only they keep the old key shared.
-  if not _lock_is_free(old_key) and _lock_is_shareable(old_key) then
-    perform pg_advisory_lock(old_key), pg_advisory_unlock(old_key);
-  end if;
   clock := _now();
   woke := _wake_postponed_jobs(target.id, key, clock);
   if key is null then
@@ -21653,10 +21701,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter <question mark> '_by_message';
   target queue;
   origin_ids bigint[];
   letter_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
 
@@ -21705,7 +21755,9 @@ begin
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
     count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
-  cross join lateral (select _error_group(d.error)) g (pattern)
+  cross join lateral (
+    select case when by_message then _error_message(d.error) else _error_group(d.error) end
+  ) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)
@@ -21729,24 +21781,25 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  -- Unrelated services may use the same default name.
-  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  -- Unrelated services may use the same default name, and all Django projects do.
+  name_is_shared constant boolean :=
+    starts_with(application collate "C", 'default:') or application = 'django';
   list schedule_declaration;
+  owner schedule_declaration;
   clock timestamptz;
   status record;
   refused boolean;
-  earlier_digest bytea;
-  own_schedules text[];
   item record;
   changed text[] := array[]::text[];
 begin
-  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
+  -- Check the list. A default name is stored without its prefix.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if name_is_shared then
-    application := substr(application, length('default:') + 1);
-  end if;
-  list := _new_declaration(application, schedules, queues);
+  list := _new_declaration(
+    regexp_replace(application collate "C", '^default:', ''), schedules, queues);
+  -- In schedule_owner, null queues identify a named application.
+  owner := list;
+  owner.queues := coalesce(queues, case when name_is_shared then array[]::text[] end);
 
   -- Decide whether it applies. Code has no version that the database could compare, so lists are
   -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
@@ -21756,37 +21809,30 @@ begin
   status := _declaration_status(list);
   refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
 
-  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
-  -- replaces another list only in order to prune, and only if no second one is in force.
-  if name_is_shared and prune and list.schedules = '{}' then
-    select count(*) > 1 into name_is_shared
-    from schedule_declaration d
-    where _is_same_application(list, d.application, d.queues)
-      and d.replaced_at is null and d.schedules <> '{}';
-  end if;
-  if name_is_shared then
-    select e.digest, e.schedules into earlier_digest, own_schedules
-    from _earlier_version(list.application, list.queues, list.schedules) e;
-  end if;
-
   -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    select * from _declaration_items(list, schedules, name_is_shared) s
     order by s.name collate "C"
   loop
     name := item.name;
-    if refused then
+    -- A schedule that only the newer list has stops with its workers, so a rollback needs no force.
+    continue when refused and item.definition is null and prune is not true;
+    -- A schedule that was deleted while dormant returns, and stops again with the old worker.
+    if refused and (item.present or item.declared_digest is not null) then
       outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
+      if not name_is_shared and force is not true then
+        perform _check_schedule_owner(list, item.definition);
+      end if;
       outcome := case
-        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when not _declare_schedule(owner, item.definition) then 'unchanged'
         when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
         when status.in_force then 'payload updated'
         else 'updated' end;
-    elsif prune then
+    elsif prune and not item.awaits_dormancy then
       continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
@@ -21802,9 +21848,7 @@ begin
 
   -- Record the list, or its refusal if it would have changed a schedule.
   if not refused then
-    perform _record_declaration(
-      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
-    perform _confirm_pruning(list, name_is_shared, clock);
+    perform _put_list_in_force(list, changed, status.in_force, name_is_shared, clock);
     perform _forget_old_declarations(clock);
   elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
@@ -21958,6 +22002,9 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_group');
+  end if;
   perform _require_group_key(pause_group.group_key);
   until := _checked_pause_end(until, duration, clock);
   insert into group_setting as s (queue_id, group_key, paused_until)
@@ -22018,6 +22065,9 @@ declare
   started constant bigint := (select s.last_value from last_sweep s);
   elapsed constant interval := _now() - to_timestamp(started / 1000.0);
 begin
+  if _is_open_to_public() then
+    perform _check_caller('reserve_sweep');
+  end if;
   if (every > interval '0') is not true then
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';
@@ -22161,6 +22211,9 @@ as $$
 declare
   stored job_step;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_step');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -22292,6 +22345,9 @@ declare
   stored_id bigint;
   outcome text;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal');
+  end if;
   perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
@@ -22345,6 +22401,9 @@ declare
   queue_id constant bigint := (_find_queue(queue)).id;
   holder bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('signal_by_external_id');
+  end if;
   perform _check_not_null('external_id', external_id);
   perform _check_step_name('name', name);
   outcome := 'gone';
@@ -22381,6 +22440,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for');
+  end if;
   select w.outcome, w.value, w.deadline into outcome, value, deadline
   from _wait(
     'wait_for', job_id, token, name, array[coalesce(signal, name)], timeout, null, false, '{}') w;
@@ -22517,11 +22579,6 @@ begin
   then
     insert into job_wait (job_id, name, signals, sleep)
     values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
-    if schema_version() < '0004' then
-      -- A downgrade has committed since this call began.
-      raise exception 'the schema was downgraded to a release without wait_for_any'
-        using errcode = 'JQ006';
-    end if;
   end if;
 end
 $$;
@@ -22548,7 +22605,7 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
+  select j.expires_at, j.lease_until, j.token, j.attempt, j.max_attempts, j.settings, j.linked,
     -- A signal, or the end of a group's pause, can make a job due earlier.
     case when j.run_at >= j.expires_at and j.run_at < 'infinity'
       then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
@@ -22561,7 +22618,7 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))
-      and _max_crashes_error(job_id) is null;
+      and _max_crashes_error(job_id) is null or _is_refunded(job_id, subject.token);
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;
@@ -22591,10 +22648,10 @@ begin
       dependent.awaited)],
     null, array[dependent.id], errors => array[cause]);
   select * into ended from _history_row(dependent, 'cancelled', null, clock);
-  ended.keep_until := greatest(ended.keep_until, clock + coalesce(
-    _own_keep_dead(dependent.id, dependent.redrives),
-    (select q.keep_dead from queue q where q.id = ended.queue_id and q.current),
-    (select q.keep_dead from queue q where q.version = dependent.settings)));
+  ended.keep_until := greatest(ended.keep_until, coalesce(
+    clock + _own_keep_dead(dependent.id, dependent.redrives),
+    _cause_kept_until(dependent.id),
+    clock + _keep_without_cause(ended.queue_id)));
   ended.restore_data := ended.restore_data
     || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
   insert into done_job values (ended.*);
@@ -22855,55 +22912,6 @@ begin
 end
 $$;
 
-create or replace function _earlier_version(
-  application text,
-  queues text[],
-  names text[],
-  out digest bytea,
-  out schedules text[]
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-#variable_conflict use_variable
-begin
-  with recursive lists as (
-    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
-      d.replaced_at is null as in_force
-    from schedule_declaration d
-    where d.application = application collate "C"
-      and coalesce(d.queues && queues collate "C", true)
-  ),
-  earlier as (
-    select l.digest, l.schedules
-    from lists l
-    where l.in_force and l.schedules && names collate "C"
-    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
-      cardinality(l.schedules), l.digest
-    limit 1
-  ),
-  related (name) as (
-    select unnest(names collate "C" || (select e.schedules from earlier e))
-    union
-    select unnest(l.schedules)
-    from related r
-    join lists l on not l.in_force and r.name = any (l.schedules)
-  )
-  select (select e.digest from earlier e), array(
-    select unnest(e.schedules) from earlier e
-    union
-    select o.schedule
-    from related r
-    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
-    except
-    select unnest(l.schedules)
-    from lists l
-    where l.in_force and l.digest not in (select e.digest from earlier e))
-  into digest, schedules;
-end
-$$;
-
 create or replace function _end_of_waits(job_id bigint, names text[])
 returns timestamptz
 language plpgsql
@@ -22943,90 +22951,6 @@ begin
     due := least(due, clock + interval '1 second');
   end loop;
   return due;
-end
-$$;
-
-create or replace function _enforce_group_limits(
-  target queue,
-  states group_state[],
-  started text[],
-  clock timestamptz,
-  out limits_moved_jobs boolean,
-  out backlog_hides_groups boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  held text[];
-  others text[];
-  free loose_end[];
-  key text;
-  share integer;
-begin
-  limits_moved_jobs := false;
-  backlog_hides_groups := false;
-  -- test point: record group starts
-  with state as materialized (
-    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
-      cardinality(l.starts) as last,
-      l.started_at[cardinality(l.starts)] >= date_bin(
-        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
-    from unnest(states) l
-  ), superseded as (
-    delete from group_throttle t
-    where t.ctid = any (array(
-      select x.ctid from group_throttle x
-      where x.ctid = any (array(select s.usage from state s where s.n > 0))
-      for update skip locked))
-  ), recorded as (
-    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
-    select target.id, s.group_key,
-      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
-      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
-        else s.started_at || clock end,
-      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
-        else s.starts || s.n end
-    from state s
-    where s.n > 0 and s.rate_limit is not null
-  )
-  select array_agg(s.group_key) filter (where s.allowance <= s.n),
-    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
-  into held, others
-  from state s
-  where s.n = 0 or s.slots > 1;
-
-  if others is not null then
-    select array_agg(_slot_item(target.id, g.key)) into free
-    from unnest(others) g (key)
-    where case when (select * from _has_parked_jobs(target.id, g.key))
-      then _free_slots(target, g.key) > 0 end;
-  end if;
-  foreach key in array coalesce(held, '{}') loop
-    if _writes_left() > 0 then
-      share := greatest(1000 / cardinality(held), 20);
-    else
-      -- A group that started no job is still in its lane, where the next claim finds it. The others
-      -- need a postponed job now.
-      continue when limits_moved_jobs and (key = any (started)) is not true;
-      share := 1;
-    end if;
-    if _hold_group(target, key, share) then
-      limits_moved_jobs := true;
-      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
-    elsif key = any (started) then
-      -- The limits may have been lifted since the claim read them.
-      free := free || _slot_item(target.id, key);
-    end if;
-  end loop;
-  if free is not null and _unpark_group_jobs(free) > 0 then
-    limits_moved_jobs := true;
-  end if;
 end
 $$;
 
@@ -23371,20 +23295,6 @@ as $$
   ) x
 $$;
 
-create or replace function _has_given_retry_limit(version bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
-end
-$$;
-
 create or replace function _has_outlasted_children(job_id bigint)
 returns boolean
 language plpgsql
@@ -23654,12 +23564,6 @@ begin
 end
 $$;
 
-create or replace function _limits_lock_key_0003(queue_id bigint)
-returns bigint
-language sql
-stable
-return _group_lock_key(queue_id, '');
-
 create or replace function _linked_parent(child_id bigint)
 returns bigint
 language plpgsql
@@ -23764,11 +23668,10 @@ create or replace function _max_retry_delay(
 )
 returns interval
 language sql
-stable
-return coalesce(own_max_delay, case
-  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
-    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
-  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+immutable
+return greatest(
+  coalesce(own_max_delay, settings.retry_max_delay),
+  coalesce(own_delay, nullif(settings.retry_delay, '500 ms')));
 
 create or replace function _max_tasks()
 returns integer
@@ -24020,7 +23923,7 @@ begin
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
-  perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
+  perform _check_choice('on_dead', nullif(saved.on_dead, 'declared'), '{run,cancel,hold}');
 
   if letter <question mark> 'restore_data' then
     had := _letter_settings(letter, origin);
@@ -24095,8 +23998,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  changing constant boolean := not (_lock_is_shareable(_group_limits_lock_key(queue_id))
-    and _lock_is_shareable(_limits_lock_key_0003(queue_id)));
+  changing constant boolean := not _lock_is_shareable(_group_limits_lock_key(queue_id));
   clock constant timestamptz := _now();
   groups constant text[] := array(select distinct k.key from unnest(keys) k (key));
   target queue;
@@ -24178,8 +24080,7 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(
-      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
+    perform _warn_of_repeated_work(_member_jobs(ids));
     return;
   end if;
 
@@ -24194,7 +24095,7 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
-      -- Release 0003 kept the run time of a wait, which is no delay.
+      -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
@@ -24332,7 +24233,7 @@ begin
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
       and not _is_outbox_job(j.max_attempts, j.headers)
-      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      -- A job is not at fault if its lease expired in an announced stop or a reported outage.
       and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
         and _is_stop_announced(j.id, j.token))
       -- CASE makes the cheap test run first.
@@ -24367,270 +24268,6 @@ begin
     else failing.jobs >= 20
   end
   order by q.name;
-end
-$$;
-
-create or replace function _scan_in_order(
-  target queue,
-  n integer,
-  together boolean,
-  round integer,
-  limited boolean,
-  out free bigint[],
-  out groups text[],
-  out shares integer[],
-  out unevaluated bigint[],
-  out skipped_jobs integer,
-  out reached_target boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
-  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
-  lookahead_if_held constant integer := 1000;
-  stopped_groups_per_round constant integer := 250;
-  clock constant timestamptz := _now();
-  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
-  -- then.
-  further constant bigint := greatest(round - 2, 0)::bigint;
-  wanted constant bigint := n + 100 * further * further;
-  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
-  max_scanned bigint := n::bigint + lookahead;
-  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
-  ready record;
-  keys bigint[] := array[]::bigint[];
-  busy bigint[] := array[]::bigint[];
-  idx integer;
-  own queue;
-  caps integer[];
-  cap integer := target.group_limit;
-  tail timestamptz;
-  stopped integer := 0;
-  found bigint := 0::bigint;
-  scanned bigint := 0::bigint;
-begin
-  free := array[]::bigint[];
-  groups := array[]::text[];
-  shares := array[]::integer[];
-  unevaluated := array[]::bigint[];
-  skipped_jobs := 0;
-  for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
-  loop
-    if ready.runs then
-      if limited then
-        continue when exists (
-          select from group_setting s
-          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
-      end if;
-      -- A running job occupies its group's only slot.
-      busy := busy || ready.key;
-      continue;
-    end if;
-    scanned := scanned + 1;
-    if ready.unevaluated then
-      unevaluated := unevaluated || ready.id;
-    elsif ready.group_key is null then
-      free := free || ready.id;
-      found := found + 1;
-    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      skipped_jobs := skipped_jobs + 1;
-    else
-      -- Groups are compared by lock key, which is cheaper than comparing text.
-      idx := array_position(keys, ready.key);
-      if limited then
-        own := target;
-        cap := caps[idx];
-        -- Round 1 saves this lookup until it meets a group's second job.
-        if cap is null and (idx is not null or round > 1) then
-          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
-          from _group_limits(target, ready.group_key, clock) l;
-        end if;
-      end if;
-      -- A widened scan meets many groups, so it locks only those that can start a job.
-      if idx is null and further > 0 and cap > 0 then
-        tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
-          busy := busy || ready.key;
-          stopped := stopped + 1;
-          exit when stopped = max_stopped;
-          continue;
-        end if;
-      end if;
-      if idx is null and pg_try_advisory_xact_lock(ready.key) then
-        keys := keys || ready.key;
-        groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[idx] < cap then
-        shares[idx] := shares[idx] + 1;
-        found := found + 1;
-      else
-        -- The group has reached its limit, or another claim holds its lock.
-        busy := busy || ready.key;
-      end if;
-      if limited then
-        idx := array_position(keys, ready.key);
-        if idx is not null and caps[idx] is null then
-          caps[idx] := cap;
-          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
-          if cap = 0 then
-            found := found - 1;
-            max_groups := least(max_groups + 1, _max_groups_per_scan());
-            max_scanned := n::bigint + lookahead_if_held;
-          end if;
-        end if;
-      end if;
-    end if;
-    exit when found >= wanted
-      or cardinality(groups) >= max_groups
-      or scanned >= max_scanned;
-  end loop;
-  reached_target := found >= wanted or cardinality(groups) >= max_groups
-    or stopped = max_stopped;
-end
-$$;
-
-create or replace function _scan_round_robin(
-  target queue,
-  n integer,
-  linked boolean,
-  limited boolean,
-  out candidates tid[],
-  out states group_state[],
-  out skipped_jobs integer,
-  out reached_target boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  front record;
-  rotating boolean;
-  wanted integer;
-  share integer;
-  groups text[];
-  locked text[] := array[]::text[];
-  within record;
-begin
-  candidates := array[]::tid[];
-  skipped_jobs := 0;
-  reached_target := false;
-  for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
-    order by l.id desc
-  loop
-    foreach rotating in array array[true, false] loop
-      select count(*) as jobs,
-        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
-        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
-      into front
-      from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
-        limit case when rotating then n - cardinality(candidates) else 1000 end
-      ) r;
-      exit when front.jobs = 0;
-      if front.free is not null then
-        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
-      end if;
-      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
-      if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
-      else
-        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
-        groups := array(
-          select k.key
-          from (
-            select u.key
-            from unnest(front.keys) with ordinality u (key, idx)
-            group by u.key
-            having u.key <> all (locked)
-            order by min(u.idx)
-            offset 0
-          ) k
-          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
-            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
-          limit wanted);
-      end if;
-      if linked then
-        perform _evaluate_group_heads(target, groups);
-      end if;
-      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      wanted := n - cardinality(candidates);
-      if limited then
-        -- Start with equal shares, so that the work is not n jobs for each of n groups.
-        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
-        loop
-          within := _next_within_limits(
-            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
-            _queue_tail(target.id, clock), _now());
-          exit when cardinality(within.candidates) not between share and wanted - 1;
-          share := 4 * share;
-        end loop;
-        candidates := candidates || within.candidates[1:wanted];
-        states := states || within.states;
-      else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
-      end if;
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      reached_target := cardinality(candidates) >= n
-        or cardinality(locked) >= _max_groups_per_scan();
-      if reached_target then
-        return;
-      end if;
-    end loop;
-  end loop;
 end
 $$;
 
@@ -24807,12 +24444,16 @@ declare
   failed_at timestamptz;
   waits record;
 begin
-  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+  select j.attempt, j.token, j.last_error, j.run_at, j.lease_until, j.max_attempts, j.settings,
     _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
-  if subject.lease_until is not null then
+  if subject.lease_until is not null and _is_refunded(job_id, subject.token) then
+    -- The next sweep releases the job, so only its earlier runs can have failed.
+    return case when _failed_runs(job_id, subject.attempt - 1, subject.last_error) > 0
+      then 'retrying' end;
+  elsif subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings))
@@ -24983,8 +24624,7 @@ create or replace function _try_share_limits(queue_id bigint)
 returns boolean
 language sql
 volatile
-return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id))
-  and _lock_is_shareable(_limits_lock_key_0003(queue_id));
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));
 
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
 returns void
@@ -25309,29 +24949,6 @@ begin
 end
 $$;
 
-create or replace function _warn_of_capped_delay(
-  target queue,
-  retry_delay interval,
-  retry_max_delay interval
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
-begin
-  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
-    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
-      using errcode = '01JQ1',
-        detail = format('queue "%s"', target.name),
-        hint = 'Raise retry_max_delay, or lower retry_delay.';
-  end if;
-end
-$$;
-
 create or replace function _without_obstacles(members bigint[], selected bigint[])
 returns bigint[]
 language plpgsql
@@ -25382,10 +24999,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  by_message constant boolean := filter <question mark> '_by_message';
   queue_ids bigint[];
   ids bigint[];
   inexact_queue_ids bigint[];
 begin
+  filter := _without_key(filter, '_by_message');
   perform _check_job_filter(_without_key(filter, '_sample'));
   perform _check_bound(bound);
   if filter <question mark> 'queue' then
@@ -25425,7 +25044,9 @@ begin
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
-      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      case when by_message then _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+        else _error_group(_retry_error(j.id, j.lease_until, j.last_error)) end as pattern,
+      count(*) as count,
       max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j
@@ -25746,6 +25367,9 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
+  if _is_open_to_public() then
+    perform _check_caller('restart_attempts');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -25864,6 +25488,9 @@ declare
   release constant jsonb := coalesce(nullif(options -> 'release', 'null'), 'true');
   beside constant jsonb := coalesce(nullif(options -> 'beside', 'null'), '[]');
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_any');
+  end if;
   perform _check_options(case jsonb_typeof(options)
     when 'object' then options - '{sleep,release,beside}'::text[] else options end);
   if jsonb_typeof(sleep) <> 'boolean' then
@@ -25942,7 +25569,9 @@ begin
       select d.id, true
       from down p
       cross join lateral (
-        select x.job_id from link x where x.on_id = p.id and x.on_id > 0 offset 0
+        select x.job_id from link x
+        where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+        offset 0
       ) l
       cross join lateral (
         select x.id from done_job x
@@ -26159,33 +25788,13 @@ returns table (key text, jobs bigint, duration interval)
 language sql
 stable
 as $$
-  select (array_agg(g.group_key order by g.jobs desc, g.group_key))[1], sum(g.jobs)::bigint,
-    clock - min(g.since)
+  select (array_agg(g.key order by g.jobs desc, g.key collate "C"))[1],
+    sum(g.jobs)::bigint, clock - min(g.since)
   from (
     select min(o.value::integer) as max_backlog
     from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
   ) o
-  cross join lateral (
-    select p.group_key, count(*) as jobs, min(p.resume_at) as since
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane((target).id) and _last_lane((target).id)
-    ) l
-    cross join lateral (
-      select j.id, j.turn, j.group_key, j.resume_at
-      from _first_jobs(l.id, 'infinity', 'infinity', least(greatest(o.max_backlog, 1000), 100000)) j
-      union
-      (select j.id, j.turn, j.group_key, j.resume_at from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
-      order by j.id desc
-      limit 1000)
-    ) p
-    where p.turn = _turn_parked_group()
-    group by p.group_key
-  ) g
-  where case when (select * from _has_group_limits((target).id))
-    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
-    else true end
+  cross join _parked_groups(target, least(greatest(o.max_backlog, 1000), 100000), clock) g
   having sum(g.jobs) > min(o.max_backlog)
     or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
 $$;
@@ -26265,7 +25874,8 @@ begin
     select k.job_id
     from unnest(coalesce(
       nullif(queue_ids, '{}'), array(select q.id from queue q where q.current))) u (id)
-    cross join lateral _key_row(u.id, key) k);
+    cross join lateral _key_row(u.id, key) k
+    where (k.until <= _now()) is not true);
 end
 $$;
 
@@ -26392,14 +26002,12 @@ declare
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
-  -- claim in a tight loop. Nor does it for a paused sweep, which the next claim would not continue.
-  if _maintenance_is_unfinished(target.id) then
-    if not _ready_jobs_go_first(target.id) then
-      perform _clear_unfinished_maintenance(target.id);
-      outcome := 'again';
-      delay_ms := 1;
-      return;
-    end if;
+  -- claim in a tight loop.
+  if _maintenance_is_unfinished(target.id) and not _maintenance_is_pausing(target.id) then
+    perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
   end if;
 
   if target.paused then
@@ -26531,8 +26139,8 @@ begin
     raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
       using errcode = '01JQ1',
         detail = format('job %s', existing.holder),
-        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
-          'failed job with discard_dead and the cancelled one with discard_done.';
+        hint = 'Redrive the failed job, which restores this one. To start again, first remove the '
+          'failed job with discard_dead, and this one with discard_done if history keeps it.';
   elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(u.id)
     from unnest(coalesce(pending, array[existing.holder])) u (id);
@@ -26581,12 +26189,14 @@ begin
   for i in 1..100 loop
     select array_agg(k.on_id) filter (where k.is_live) as unfinished,
       count(*) <= 1000 and bool_or(
-        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+        (k.is_live or k.outcome <> 'acked')
+          and coalesce(j.on_dead in ('cancel', 'declared'), not k.child)
+          and not _is_predecessor_link(k.child, k.result)
       ) as will_cancel
     into member
     from job j
     cross join lateral (
-      select l.on_id, l.child, l.outcome,
+      select l.on_id, l.child, l.outcome, l.result,
         l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
       from link l
       where l.job_id = j.id
@@ -26713,54 +26323,29 @@ set jit = off
 as $$
 declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
-  -- Parallel to members. The links of a dead letter's job remain under the id of that job.
-  member_jobs constant bigint[] := array(
-    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
-  dependents bigint[];
+  member_jobs constant bigint[] := _member_jobs(members);
+  changed bigint[];
   returned bigint[];
 begin
-  -- 1. Lock the rows for both of the following steps now, to keep the lock order.
-  if not dry_run then
-    dependents := _cancelled_dependents(member_jobs);
-    perform from done_job d where d.id = any (dependents) order by d.id for update;
-    perform _lock_dead_members(members);
-    perform _lock_jobs(
-      array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
-      descendants => false);
-  end if;
-
-  -- 2. Redrive or replay the batch, and collect the jobs that have returned.
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
-      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+      changed := array_append(changed, job_id);
     end if;
     return next;
   end loop;
+  returned := array(
+    select coalesce(m.member_job, c.id)
+    from unnest(changed) c (id)
+    left join unnest(members, member_jobs) m (id, member_job) using (id));
 
-  -- 3. Restore their dependents. The nearest come first, so a restored job counts as a live
-  -- prerequisite of the later ones. A dry run reports at most 1,000.
-  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
-    select case
-      -- restore_job would raise an error for a dropped queue or an ended parent.
-      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
-        then 'queue dropped'
-      -- The parent's link is gone, or the parent is dead and does not return with this batch.
-      when d.parent_id is not null and _linked_parent(d.id) is null
-        or d.parent_id <> all (returned)
-          and exists (select from dead_job p where p.id = d.parent_id offset 0)
-        then 'parent ended'
-      -- A dry run does not examine dedup keys.
-      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
-      -- Restore the job only if one of its prerequisites is live.
-      when exists (
-        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
-        where l.job_id = d.id)
-        then replace(restore_job(d.id), 'suspended', 'restored')
-    end
-    into outcome
-    from done_job d where d.id = job_id;
-    return next;
-  end loop;
+  if dry_run then
+    return query select * from _preview_dependents(returned);
+  else
+    return query
+    select r.job_id, max(r.outcome) filter (where r.outcome not in ('shortened', 'unchanged'))
+    from _review_dependents(returned) r
+    group by r.job_id;
+  end if;
 end
 $$;
 
@@ -26966,6 +26551,7 @@ as $$
     then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
       _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
     end
+    and s.due_at < 'infinity'
 $$;
 
 create or replace function _stall_findings()
@@ -26990,6 +26576,24 @@ begin
       || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
   where q.current and not _is_paused(q.id, q.paused)
+  order by q.name;
+
+  return query
+  select 'warning', 'failing job holds group', format('queue "%s"', q.name),
+    concat(
+      format('job %s has held group "%s" for %s',
+        h.job_id, left(h.key, 200), date_trunc('second', h.duration)),
+      '; failing jobs hold ' || nullif(h.groups, 1) || ' or more groups'),
+    'The group waits until the job succeeds or dies. Fix the cause and promote the job, or end it '
+      'with dead_letter_job. '
+      || _listing_hint(jsonb_build_object('queue', q.name, 'ids', array[h.job_id]))
+  from queue q
+  cross join lateral (
+    select g.*, count(*) over () as groups from _held_groups(q, clock) g
+    order by g.duration desc, g.job_id
+    limit 1
+  ) h
+  where q.current
   order by q.name;
 
   return query
@@ -27130,50 +26734,6 @@ begin
 end
 $$;
 
-create or replace function _waiting_parent_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
-    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
-      c.id, c.parent_id),
-    'Give children another group, or use wait_for_children. To let them run now, signal the '
-    'parent, or raise the limit with set_group_limits.'
-  from queue q
-  cross join lateral (
-    select child.id, child.parent_id
-    from (
-      select j.id, j.group_key, j.linked, j.run_at from job j
-      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
-      limit 1000
-    ) p
-    cross join lateral (
-      select l.on_id from link l
-      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
-      limit 100
-    ) l
-    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
-    cross join lateral (select (x.j).*) child
-    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
-      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
-        and e.blocking_job_id = p.id and _is_in_wait(p.id))
-    limit 1
-  ) c
-  where q.current
-  order by q.name;
-end
-$$;
-
 create or replace function _warn_of_failed_dependency(job_id bigint)
 returns void
 language plpgsql
@@ -27209,21 +26769,24 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  kept_until timestamptz;
+  by_on_dead boolean;
 begin
   if job_id is null or exists (select from job j where j.id = job_id) then
     return null;
   end if;
-  select d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') into kept_until
-  from done_job d where d.id = job_id and d.restore_data <question mark> 'cause';
+  -- `= 'cancelled'` would let the planner scan the index of irregular jobs.
+  select d.restore_data <question mark> 'cause' into by_on_dead
+  from done_job d where d.id = job_id and d.outcome <> 'acked';
   if not found then
     return null;
+  elsif by_on_dead is not true then
+    return true;
   end if;
-  return kept_until <= _now()
-    and not exists (
+  return not exists (
       select from unnest(depends_on) u (id)
       where not exists (
-        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0)
+        and not _has_succeeded(u.id))
     and not exists (
       select
       from link l, lateral (
@@ -27259,6 +26822,9 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
+  if _is_open_to_public() then
+    perform _check_caller('begin_step');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -27374,6 +26940,9 @@ declare
   stored step_failure;
   is_wait boolean;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('fail_step');
+  end if;
   if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
     raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
       using errcode = '22023';
@@ -27582,7 +27151,11 @@ as $$
 #variable_conflict use_variable
 declare
   held job;
+  added bigint[];
 begin
+  if _is_open_to_public() then
+    perform _check_caller('rerun_for_children');
+  end if;
   if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
     raise exception 'no argument may be null, and known must not be negative'
       using errcode = '22023';
@@ -27590,11 +27163,13 @@ begin
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     return _lost_or_gone(job_id);
-  elsif not exists (
-    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
-    except
-    select unnest(seen))
-  then
+  end if;
+  added := array(
+    select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known);
+  if not exists (select unnest(added) except select unnest(seen)) then
+    -- A parent that a wait woke early has children = 0, and runs again in any case.
+    perform _mark_evaluated(job_id, known + cardinality(added))
+    where added <> '{}' and held.children is null;
     return 'none';
   end if;
   delete from job j where j.id = job_id;
@@ -27632,8 +27207,9 @@ begin
   cross join lateral (
     values
       ('failing', f.duration),
-      ('group', (
-        select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
+      ('group', greatest(
+        (select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused)),
+        (select max(h.duration) from _held_groups(q, clock) h))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (
@@ -27671,6 +27247,9 @@ declare
   saved jsonb;
   total bigint;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_for_children');
+  end if;
   if job_id is null or token is null then
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
@@ -27693,13 +27272,11 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
-    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
-    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
+    -- No prerequisite is left to wait for.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
-    update job j
-    set children = total, turn = case when j.group_key is not null then j.turn end
-    where j.id = job_id and total > 0 and j.children is distinct from total;
     children := coalesce(children, total);
+    -- A replayed wait does not cover later children, however early they have ended.
+    perform _mark_evaluated(job_id, total) where children = total and total > 0;
     select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
     from save_step(job_id, token, name, to_jsonb(children)) s;
   elsif children is not null and not exists (
@@ -27956,6 +27533,10 @@ begin
   end if;
   edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
 
+  -- As intervals, '1 month' equals '30 days'.
+  if edited.every::text is distinct from before.every::text then
+    perform _check_period('every', edited.every);
+  end if;
   timing_changed := (edited.cron, edited.every, edited.timezone)
     is distinct from (before.cron, before.every, before.timezone);
   if timing_changed then
@@ -28123,9 +27704,6 @@ begin
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
   on conflict do nothing;
-  insert into stopping_lease (job_id, token)
-  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
-  on conflict do nothing;
 end
 $$;
 
@@ -28204,124 +27782,6 @@ begin
 end
 $$;
 
-create or replace function _choose_for_round(
-  target queue,
-  n integer,
-  max_bytes bigint,
-  linked boolean,
-  together boolean,
-  round integer,
-  inout use_round_robin boolean,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out skipped_jobs integer,
-  out reached_target boolean,
-  out jobs_may_remain boolean,
-  out states group_state[],
-  out ids bigint[],
-  out keys text[]
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- One statement, because most queues have none of these rows.
-  features constant text[] := array(
-    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
-    union all
-    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
-  limited constant boolean := features && '{group_rate_limit,group_setting}';
-  front record;
-  within record;
-  several boolean := target.group_limit > 1;
-  shares integer[];
-  grouped tid[];
-  ungrouped bigint[];
-  tail timestamptz;
-begin
-  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
-  -- claim_group to the next round, which scans in order.
-  if use_round_robin or round = 1 and 'group_order' = any (features) then
-    use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
-    free := '{}';
-    candidates := front.candidates;
-    grouped := candidates;
-    states := front.states;
-    several := several or limited;
-    jobs_may_remain := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    jobs_may_remain := front.reached_target;
-    if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
-    if limited or several then
-      shares := case when front.reached_target then front.shares
-        else array_fill(n, array[cardinality(front.groups)]) end;
-      if limited then
-        within := _next_within_limits(target, front.groups, shares, tail, clock);
-        candidates := within.candidates;
-        several := within.several;
-        states := within.states;
-      else
-        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
-      end if;
-    else
-      candidates := _first_in_groups(target, front.groups, tail, clock);
-    end if;
-    if round > 2 or several then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
-      ungrouped := free;
-      free := '{}';
-    end if;
-  end if;
-  -- 2. If a group can have several candidates, none may overtake one that is locked.
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  -- 3. For claim_group, replace the candidates with one batch.
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
-  end if;
-  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
-  -- claims do not count.
-  if n > 1 and max_bytes is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
-      free := '{}';
-    end if;
-    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
-  end if;
-  skipped_jobs := front.skipped_jobs;
-  reached_target := front.reached_target;
-  if states is not null then
-    select array_agg(j.id), array_agg(j.group_key) into ids, keys
-    from job j where j.ctid = any (candidates);
-  end if;
-end
-$$;
-
 create or replace function _claim_after_suspects(
   queue text,
   worker text,
@@ -28350,8 +27810,9 @@ begin
     perform _set_suspect_threshold(null);
     -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
     exit when not _postpone_suspects(target.id, n - taken, threshold);
-    return query select * from _claim_jobs(
-      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    -- The first claim has had the call's writes, so this one gets only _write_limit_for its jobs.
+    return query select * from _run_claim(queue, worker, n - taken, visibility_timeout, max_bytes,
+      together, write_limit => 0, continuing => true);
     get diagnostics more = row_count;
     taken := taken + more;
   end loop;
@@ -28408,6 +27869,7 @@ declare
   max_locks constant integer := 500;
   max_other_writes constant integer := 5000;
   several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  write_limit bigint;
   last_write bigint;
   bytes_left bigint;
   is_pattern boolean;
@@ -28420,7 +27882,8 @@ declare
 begin
   -- One claim bounds its own work. Several need a common bound, however many queues there are.
   if several then
-    perform _set_locks_left(max_locks), _open_write_budget();
+    perform _set_locks_left(max_locks);
+    write_limit := _new_write_limit();
     last_write := _job_writes() + max_other_writes;
   end if;
   for i in 1..cardinality(queues) loop
@@ -28457,8 +27920,9 @@ begin
           priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
           children
         in
-          select 'claimed', i::bigint, c.* from _claim_listed_queue(
-            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+          select 'claimed', i::bigint, c.* from _claim_one_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+          ) c
         loop
           bytes_left := bytes_left - _payload_bytes(payload, headers);
           taken := taken + 1;
@@ -28466,8 +27930,9 @@ begin
         end loop;
       else
         return query
-        select 'claimed', i::bigint, c.* from _claim_listed_queue(
-          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        select 'claimed', i::bigint, c.* from _claim_one_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, write_limit, is_pattern
+        ) c;
         get diagnostics taken = row_count;
       end if;
       n := n - taken;
@@ -28482,369 +27947,11 @@ begin
 end
 $$;
 
-create or replace function _claim_in_rounds(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_rounds constant integer := 6;
-  rounds_before_parking constant integer := 3;
-  max_skipped_jobs constant integer := 200;
-  max_parked_per_group constant integer := 1000;
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-  is_last_round boolean;
-begin
-  if target.paused then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  perform _reserve_writes(n);
-
-  for round in 1..max_rounds loop
-    -- Once the write budget is spent, one more round scans further instead of parking. The next
-    -- claim continues. Round robin needs no budget, because it passes a backlog.
-    is_last_round := round > 1 and _writes_left() = 0;
-
-    -- 1. Select candidates and lock their groups.
-    chosen := _choose_for_round(
-      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
-
-    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        -- Under max_running, the end of the lease must notify idle consumers.
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_in_rounds.worker,
-        lease_until = least(
-          chosen.clock + coalesce(
-            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
-              _claim_in_rounds.worker, chosen.clock)),
-            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
-            _job_timeout(j, target.version, target.visibility_timeout)),
-          _attempt_deadline(j, run_time, chosen.clock, popping))
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    -- One suspect affects all rows, because the later jobs of its group are released with it.
-    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
-      or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-    get diagnostics taken = row_count;
-
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-
-    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
-    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
-    -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
-    parking_moved_jobs := false;
-    if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
-    then
-      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
-    end if;
-
-    -- 5. Repeat if another scan may find the missing jobs.
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
-    exit when is_last_round and not use_round_robin;
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and max_bytes is not null;
-    n := n - taken;
-  end loop;
-end
-$$;
-
-create or replace function _claim_jobs(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint default null,
-  together boolean default false,
-  popping boolean default false,
-  continuing boolean default false
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target record;
-  clock timestamptz;
-  taken integer;
-begin
-  -- 1. Check the arguments, and read and maintain the queue.
-  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
-  if target.max_jobs is null then
-    return;
-  end if;
-
-  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
-  if target.has_limits then
-    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  elsif target.has_groups or together then
-    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
-      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
-  else
-    clock := _now();
-    -- test point: claim update
-    return query
-    with claimed as (
-      -- No index has these columns, so the update is HOT.
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        worker = _claim_jobs.worker,
-        lease_until = least(
-          clock + coalesce(
-            -- The start of an attempt is computed from lease_until and the job's timeout. So a
-            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
-            (select _note_custom_lease(
-              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
-            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
-            _job_timeout(j, target.version, target.default_timeout)),
-          -- No lease outlasts max_run_time.
-          _attempt_deadline(j, target.max_run_time, clock, popping))
-      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
-      -- since the statement's snapshot is left for the next claim.
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
-        cross join lateral (
-          select r.ctid from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0  -- The predicate of the index job_claim.
-            -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null  -- Maintenance recovers expired leases.
-            and r.turn is null  -- The job has no group and waits for no other job.
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit target.max_jobs
-          for update skip locked
-        ) ready
-        limit target.max_jobs))
-      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
-        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
-        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select * from claimed c
-    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
-    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
-      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  -- 3. Claim other jobs in place of the suspects that stage 2 released.
-  if _suspect_threshold() is not null and not continuing then
-    get diagnostics taken = row_count;
-    return query select * from _claim_after_suspects(
-      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
-  end if;
-end
-$$;
-
-create or replace function _claim_listed_queue(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  missing_ok boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  -- An exception block starts a subtransaction, which a named queue does not need.
-  if not missing_ok then
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
-    return;
-  end if;
-  begin
-    -- test point: claim matched queue
-    return query
-    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
-  exception when sqlstate 'JQ001' then
-    -- _claim_jobs raises the error before it returns any row.
-    return;
-  end;
-end
-$$;
-
 create or replace function _claim_made_progress(queue_id bigint)
 returns boolean
 language sql
 stable
 return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
-
-create or replace function _claim_within_limits(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  reserved_locks constant integer := 400;
-  target constant queue := _find_queue(queue);
-  state throttle;
-begin
-  if target.paused then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  -- A call that claims from many queues reserves most of its locks for those that can start a job.
-  if _locks_left() < reserved_locks then
-    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
-      return;
-    end if;
-  end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
-  if n < 1 or state.queue_id is null then
-    return;
-  end if;
-  return query
-  with claimed as materialized (
-    select * from _claim_in_rounds(
-      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
-  ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
-    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
-      -- count for one interval from the end of that hundredth.
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
-    from claimed c
-    having count(*) > 0
-  ), superseded as (
-    delete from throttle t
-    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
-  )
-  select * from claimed;
-end
-$$;
 
 create or replace function _clean_up_acks(
   items loose_end[],
@@ -28985,16 +28092,13 @@ as $$
 begin
   return query
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
-    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+    concat(format('job %s has crashed %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
     _expired_lease_hint() || 'If so, this number keeps rising. '
-      || coalesce((
-        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
-          trim_scale(o.value::numeric))
-        from queue q
-        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
-        where q.name = c.queue collate "C" and q.current
-      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
+      || coalesce(
+        'The queue''s max_crashes dead-letters it at ' || _crash_limit(c.job_id)
+          || ' crashes in a row. ',
+        'Set the queue''s max_crashes to dead-letter such jobs, unless it is an outbox. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
@@ -29050,6 +28154,9 @@ begin
   set (application, queues, digest, state, changed_at) = (
     excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
   where schedule_owner is distinct from excluded;
+  -- schedule has deleted the previous row.
+  insert into declared_schedule (schedule, changed_at, declared_at)
+  select s.name, s.changed_at, _now() from schedule s where s.name = definition ->> 'name';
   return changed;
 end
 $$;
@@ -29147,23 +28254,6 @@ begin
 end
 $$;
 
-create or replace function _expired_legacy_tables(before_day date)
-returns regclass[]
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
-end
-$$;
-
 create or replace function _expiry_overlap()
 returns interval
 language sql
@@ -29227,7 +28317,7 @@ create or replace function _follow_up_option_names()
 returns text[]
 language sql
 immutable
-return array(select o.name from _option_keys() o where o.in_follow_up);
+return array(select o.name from _known_options() o where o.in_follow_up);
 
 create or replace function _forget_old_declarations(clock timestamptz)
 returns void
@@ -29238,13 +28328,7 @@ as $$
 declare
   cutoff constant timestamptz := clock - interval '30 days';
 begin
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < cutoff
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
+  delete from schedule_declaration d where d.replaced_at < cutoff;
   delete from schedule_owner o
   where o.state = 'pruned' and o.changed_at < cutoff;
 end
@@ -29266,8 +28350,7 @@ create or replace function _has_pending_link_flags()
 returns boolean
 language sql
 stable
-return concat(
-  current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
+return (current_setting(_setting_name('links'), true) <> '') is true;
 
 create or replace function _has_retry_formula(seconds double precision)
 returns boolean
@@ -29288,8 +28371,7 @@ volatile
 set search_path from current
 as $$
 declare
-  swept_at constant timestamptz := (
-    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  swept_at constant timestamptz := _last_sweep_at();
   clock constant timestamptz := _now();
   -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
   yesterday constant date := (clock at time zone 'UTC')::date - 1;
@@ -29298,15 +28380,12 @@ begin
   if swept_at between clock - interval '1 hour' and clock then
     return;
   end if;
-  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
-    select from unnest(_expired_legacy_tables(yesterday)) t (part)
-    where pg_relation_size(t.part) > 0)
-  then
+  if lower(_expiry_days('done_job_expiring')) < yesterday then
     return query
     select 'warning', 'unswept history', 'done_jobs',
       format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
         yesterday, coalesce(swept_at::text, 'never')),
-      format('Claims do not remove history. Start a worker with sweeps on. Or, under READ '
+      format('Claims have not removed them. Start a worker with sweeps on. Or, under READ '
         'COMMITTED, every minute run: select %I.sweep();', current_schema());
   end if;
 end
@@ -29458,13 +28537,17 @@ begin
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
-  if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0
+  then
     -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);
     end if;
     if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
       perform _link_request(array[job_id], r);
+    end if;
+    if _replaces(r.dedup_mode) then
+      perform _await_predecessor(job_id, lane);
     end if;
     if _has_initial_state(r.options) then
       perform _set_initial_state(array[job_id], r.options);
@@ -29671,7 +28754,8 @@ begin
       clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
       case when same_lane then old_due end);
   elsif _keeps_position(replaced, r, clock) then
-    due := old_due;
+    -- The backoff belongs to the payload that has failed.
+    due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
   else
     due := _run_time(clock, r.delay, r.run_at);
   end if;
@@ -29733,7 +28817,7 @@ return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
   jsonb_strip_nulls(jsonb_build_object(
     'expires_in', case when payload #> '{restore_data,own}' <question mark> 'expires_in'
       then payload #>> '{restore_data,expires_in}' end,
-    'on_dead', payload #>> '{restore_data,on_dead}',
+    'on_dead', nullif(payload #>> '{restore_data,on_dead}', 'declared'),
     'keep_done', payload #>> '{options,keep_done}',
     'keep_dead', payload #>> '{options,keep_dead}',
     'max_run_time', payload #>> '{options,max_run_time}',
@@ -29753,79 +28837,6 @@ begin
     perform _apply_job_replacement(r.parent_id);
   end if;
   perform _link_new_jobs(job_ids, r.parent_id, r.depends_on, r.on_dead, replaced);
-end
-$$;
-
-create or replace function _lock_jobs_to_recover(
-  lane_id bigint,
-  bounds mark,
-  n integer,
-  n_past_head integer,
-  clock timestamptz,
-  out retryable bigint[],
-  out exhausted bigint[],
-  out late bigint[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  with candidates as (
-    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
-    select j.id, j.run_at, j.expires_at
-    from job j
-    where j.lane_id = _lock_jobs_to_recover.lane_id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
-      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
-    -- A job behind a longer run of expired jobs waits until that run shrinks.
-    limit n::bigint + _max_expired_run()
-  ), below_head as (
-    select locked.*
-    from candidates seen
-    cross join lateral (
-      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-      from job j
-      where j.id = seen.id
-        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
-        and j.run_at = seen.run_at
-        and (j.lease_until is null or j.lease_until <= clock)
-      for update of j skip locked
-    ) locked
-    -- Jobs past expires_at are left to _dead_letter_expired.
-    where seen.expires_at is null or seen.expires_at > clock
-    limit n
-  ), past_head as (
-    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-    from job j
-    where j.id = any (_expired_leases_past_head(
-        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
-      -- Under the lock, this excludes a lease that was concurrently renewed.
-      and j.lease_until <= clock
-    for update of j skip locked
-  ), classified as materialized (
-    select l.id, l.lease_until is not null as claimed,
-      l.attempt >= coalesce(
-        l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings))
-      -- No max_crashes is low enough for an earlier attempt.
-      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
-      as last_attempt
-    from (select * from below_head union all select * from past_head) l
-  )
-  select
-    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
-    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
-    array_agg(c.id) filter (where not c.claimed)
-  into retryable, exhausted, late
-  from classified c;
 end
 $$;
 
@@ -29888,7 +28899,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
   -- A session's first call in each second sweeps.
   sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
-  next_at double precision := clock + _maintenance_interval();
+  ended_at double precision;
   lanes_idle boolean;
   outcome text := 'finished';
 begin
@@ -29909,19 +28920,27 @@ begin
     outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
   end if;
 
-  if outcome = 'sweep locked' then
-    -- Maintenance stays due, because the session that sweeps may roll back.
-    return true;
-  elsif outcome <> 'finished' then
-    perform _record_unfinished_maintenance(queue_id);
-    -- A claim that starts within a run of expired jobs would read the rest of the run.
-    return outcome <> 'head behind';
-  end if;
-  -- A single consumer needs time to work between long sweeps.
-  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
-    next_at := date_part('epoch', _now()) + _maintenance_interval();
-  end if;
-  perform _set_next_maintenance(queue_id, next_at);
+  ended_at := date_part('epoch', _now());
+  case outcome
+    when 'sweep locked' then
+      -- Maintenance stays due, because the session that sweeps may roll back.
+      null;
+    when 'pausing' then
+      -- The pause keeps its end.
+      null;
+    when 'head behind' then
+      -- A claim that starts within a run of expired jobs would read the rest of the run.
+      perform _set_next_maintenance(queue_id, -clock);
+      return false;
+    when 'unfinished' then
+      -- A consumer with ready jobs thus spends a fifth of its time on maintenance.
+      perform _set_next_maintenance(
+        queue_id, -(ended_at + least(4 * (ended_at - clock), _max_maintenance_pause())));
+    when 'finished' then
+      -- A single consumer needs time to work between long sweeps.
+      perform _set_next_maintenance(queue_id, _maintenance_interval()
+        + case when ended_at > clock + _maintenance_interval() / 2 then ended_at else clock end);
+  end case;
   return true;
 end
 $$;
@@ -29950,7 +28969,7 @@ create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
 language sql
 stable
-return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+return _next_maintenance_at(queue_id) < 0;
 
 create or replace function _max_crashes_error(job_id bigint)
 returns text
@@ -29963,31 +28982,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  crashes integer;
-  max_crashes numeric;
-  lease_token bigint;
+  error constant text := _fatal_crash_error(job_id);
 begin
-  -- The row of crash_count does not yet count this lease.
-  select c.crashes + 1, (
-    select o.value::numeric from queue_option o
-    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
-  into crashes, max_crashes, lease_token
-  from crash_count c
-  cross join lateral (
-    select x.lane_id, x.token from job x
-    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
-    offset 0
-  ) j
-  where c.job_id = _max_crashes_error.job_id;
-
-  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
-  -- had begun to stop.
-  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
-    and not _is_stop_announced(job_id, lease_token)
-  then
-    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  if error is null then
+    return null;
   end if;
-  return null;
+  -- A lease is no crash if it ended at max_run_time, which has another error, or if its consumer
+  -- has exempted it.
+  return (
+    select error from job j
+    where j.id = job_id and _expiry_errors(array[job_id]) = array[_expiry_error()]
+      and not _is_stop_announced(j.id, j.token));
 end
 $$;
 
@@ -30079,107 +29084,6 @@ language sql
 immutable
 return greatest(token, epoch << 32) + 1;
 
-create or replace function _prepare_claim(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  out max_jobs integer,
-  out custom_timeout interval,
-  out id bigint,
-  out version bigint,
-  out default_timeout interval,
-  out max_attempts integer,
-  out max_run_time interval,
-  out has_limits boolean,
-  out has_groups boolean,
-  out has_side_rows boolean
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  has_pause boolean;
-  must_read_lanes boolean;
-begin
-  -- 1. Read the queue.
-  loop
-    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
-      exists (
-        select from lane l
-        where l.id between _first_lane(q.id) and _last_lane(q.id)
-          and (l.ordered or _lane_has_side_rows(l)))
-    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
-    from queue q
-    where q.name = _prepare_claim.queue collate "C" and q.current;
-    exit when found;
-    -- test point: claim missing queue
-    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
-  end loop;
-
-  -- 2. Check the arguments.
-  if visibility_timeout is not null then
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    custom_timeout := _fixed_interval(visibility_timeout);
-  end if;
-  if not _is_worker_label(worker) then
-    raise exception 'worker must be a label of 1 to 200 bytes'
-      using errcode = '22023',
-        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-        hint = 'Use the host name and process id, for example.';
-  end if;
-
-  -- Only groups and dependencies need the write budget. A call that claims from several queues has
-  -- _locks_left, and has opened one budget for all.
-  if must_read_lanes then
-    perform _open_write_budget() where _locks_left() is null;
-  end if;
-
-  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
-    end if;
-  end if;
-
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
-  if must_read_lanes then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
-    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
-    if has_side_rows then
-      -- Even a call that claims nothing applies on_dead to the first jobs.
-      perform _evaluate_lane_heads(id, greatest(n, 0));
-      max_run_time := _queue_run_limit(id);
-    end if;
-  end if;
-
-  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
-  if (n > 0) is not true then
-    return;
-  elsif has_pause then
-    -- A timed pause may have reached its end.
-    if _pause_end(id) > _now() then
-      return;
-    end if;
-  end if;
-  if max_bytes is null then
-    max_jobs := n;
-  else
-    max_jobs := _count_within_bytes(id, n, max_bytes);
-  end if;
-end
-$$;
-
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
 language plpgsql
@@ -30189,6 +29093,7 @@ as $$
 declare
   pruned schedule;
 begin
+  delete from declared_schedule d where d.schedule = schedule_name collate "C";
   delete from schedule s using schedule_owner o
   where s.name = schedule_name collate "C" and o.schedule = s.name
     -- A direct call may have replaced the schedule while the caller waited for an earlier row.
@@ -30256,91 +29161,6 @@ begin
 end
 $$;
 
-create or replace function _record_declaration(
-  list schedule_declaration,
-  changed text[],
-  was_in_force boolean,
-  name_is_shared boolean,
-  earlier_digest bytea,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if not was_in_force then
-    update schedule_declaration d set refused_at = null
-    where d.application = list.application and d.outline = list.outline
-      and d.refused_at is not null;
-  end if;
-
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (list.application, list.digest)
-    and case
-      -- The name of an application may differ between two versions of its code, so a list under
-      -- any name is replaced if one of its schedules has changed.
-      when d.schedules && changed collate "C" then true
-      when not _is_same_application(list, d.application, d.queues) then false
-      -- The lists of other services with this name stay in force. An empty list has no schedule by
-      -- which to recognize its service, so any list with schedules replaces it.
-      when name_is_shared
-        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
-      else true
-    end;
-
-  insert into schedule_declaration as d values (list.*)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-end
-$$;
-
-create or replace function _record_failed_attempts(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  clock timestamptz,
-  out exhausted_ids bigint[],
-  out exhausted_errors text[]
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  failed bigint[];
-  failed_errors text[];
-begin
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, exhausted_ids, exhausted_errors
-  from (
-    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-end
-$$;
-
 create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
 returns text
 language sql
@@ -30396,18 +29216,6 @@ language sql
 volatile
 return set_config(
   _setting_name('errors_swept'), floor(date_part('epoch', clock) / 60)::bigint::text, false);
-
-create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
-returns text
-language sql
-volatile
-return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
-
-create or replace function _record_unfinished_maintenance(queue_id bigint)
-returns text
-language sql
-volatile
-return _set_next_maintenance(queue_id, 0);
 
 create or replace function _registered_lanes()
 returns text
@@ -30496,7 +29304,8 @@ begin
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);
   return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+    select r.job_id from release_many(ids, tokens, delays) r
+    where r.outcome in ('released', 'cancelled'));
 end
 $$;
 
@@ -30516,6 +29325,8 @@ declare
   lane constant bigint := _lane_id(target.id, r.priority);
   clock constant timestamptz := _producer_clock(lane);
   kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  predecessor_id constant bigint := case when replaced.linked
+    then _predecessor_of(replaced.id, target.id, r.dedup_key) end;
   timing text;
 begin
   if r.priority <> 0 or r.group_key is not null then
@@ -30538,13 +29349,23 @@ begin
   );
   perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
 
-  -- A job that holds its group's slot while it waits for a retry has a delay beside its position.
-  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock) then
+  -- A job that holds its group's slot while it is snoozed has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock)
+    and not _has_failed(replaced)
+  then
     perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+  end if;
+  if predecessor_id is not null then
+    perform _lock_named_predecessor(replaced.id, predecessor_id);
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
     perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- _link_request has deleted the job's links, but a successor must go on waiting.
+  if predecessor_id is not null then
+    perform _link_predecessor(replaced.id, predecessor_id, r);
+    perform _await_predecessor(replaced.id, lane);
   end if;
   -- Other jobs of the old group were parked until the deleted row would end.
   if replaced.awaited then
@@ -30625,19 +29446,22 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
   crashed bigint[];
   stopped bigint[];
 begin
   if retryable is not null then
     -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
-    -- begun to stop.
+    -- begun to stop, or has reported an outage.
     stopped := array(
       select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
     crashed := array(select unnest(unrenewed) except select unnest(stopped));
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
     perform _record_stopped_attempts(stopped);
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -30651,14 +29475,21 @@ begin
         _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
         coalesce(j.retry_jitter, q.retry_jitter))
       from queue q where q.version = j.settings) else '0' end,
+    attempt = j.attempt - (j.id = any (refunded))::integer,
     lease_until = null,
     worker = null,
     turn = case
-      when j.turn is null then null
+      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
+      when j.turn is null then case
+        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
+        then _turn_queued() end
       -- A job keeps its group's slot between attempts.
       when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
       -- The tail can now pass a late job's position, and the search for queued jobs starts there.
       else _turn_unparked() end,
+    children = case
+      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
+      else j.children end,
     -- A job keeps its position if it has a group or becomes unparked.
     resume_at = case when j.group_key is not null
         or j.turn <> _turn_holds_slot() and j.lease_until is null
@@ -30666,7 +29497,7 @@ begin
     -- Jobs of its group may be parked behind it.
     awaited = j.awaited or j.turn is not null,
     -- width_bucket finds the id in the sorted array by binary search.
-    last_error = case when j.lease_until is null then j.last_error
+    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
       else errors[width_bucket(j.id, failed)] end
   where j.id = any (retryable || late);
 end
@@ -30696,8 +29527,6 @@ begin
   end if;
   if r.options ->> 'retry_for' is not null then
     r := _apply_retry_for(target, r);
-  elsif r.retry_delay is not null or r.retry_max_delay is not null then
-    perform _warn_of_capped_delay(target, r.retry_delay, r.retry_max_delay);
   end if;
   if target.policy <> 'standard' then
     keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
@@ -30735,7 +29564,6 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
-  catching_up_seconds constant integer := 5;
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -30775,8 +29603,9 @@ begin
     failure := sqlerrm;
   end;
 
-  if _ready_jobs_go_first(queue_id) then
-    return 'unfinished';
+  -- The heads move during the pause too, or claims would read ever more finished jobs.
+  if _maintenance_is_pausing(queue_id) then
+    return 'pausing';
   end if;
   if not sweep_due then
     sweep_due := exists (
@@ -30792,11 +29621,6 @@ begin
 
   if sweep_due and not is_sweep_locked then
     perform _open_claim_budget();
-    -- A first sweep handles a small backlog whole, which a consumer that soon stops would otherwise
-    -- leave. Those that continue it follow each other, so they end fewer jobs to stay short.
-    if _sweep_pause_end(queue_id) > extract(epoch from clock) - catching_up_seconds then
-      perform _set_budget(_budget() || '{"catching_up": true}');
-    end if;
     begin
       unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then
@@ -30816,9 +29640,6 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
-    if unfinished then
-      perform _pause_sweeps(queue_id, took => _now() - clock);
-    end if;
   end if;
 
   if failure is not null then
@@ -30894,40 +29715,6 @@ begin
     perform _record_reported_failures(ambiguous);
   end if;
   return retried;
-end
-$$;
-
-create or replace function _schedules_to_declare(
-  list schedule_declaration,
-  definitions jsonb[],
-  name_is_shared boolean,
-  own_schedules text[]
-)
-returns table (
-  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
-)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query
-  select n.name, n.definition, o.digest, s.name is not null,
-    s.changed_at <> o.changed_at and o.state <> 'pruned'
-  from (
-    select (d ->> 'name') collate "C", d from unnest(definitions) d
-    union all
-    select o.schedule, null
-    from schedule_owner o
-    -- A schedule that a direct call has changed no longer belongs to the application.
-    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-    where _is_same_application(list, o.application, o.queues)
-      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
-      and o.state <> 'pruned'
-      and o.schedule <> all (list.schedules)
-  ) n (name, definition)
-  left join schedule_owner o on o.schedule = n.name
-  left join schedule s on s.name = n.name;
 end
 $$;
 
@@ -31022,6 +29809,12 @@ begin
 end
 $$;
 
+create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
+
 create or replace function _set_registered_lanes(lane_ids text)
 returns text
 language sql
@@ -31080,7 +29873,7 @@ begin
     'It is a key in the options of '
       || coalesce((
         select array_to_string(o.applies_to, ' and ') || ', as in '
-        from _option_keys() o where o.name = setting), '')
+        from _known_options() o where o.name = setting), '')
       || array_to_string(option_of, ' and ') || '.',
     'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
       || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
@@ -31267,8 +30060,9 @@ declare
   staying_dead bigint[];
   live_id bigint;
 begin
-  update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-  where d.id = _supersede.job_id;
+  -- A job that was cancelled under release 0001 has no restore_data.
+  update done_job d set restore_data = coalesce(d.restore_data, '{}') || '{"resubmitted": true}'
+  where d.id = _supersede.job_id and d.outcome <> 'acked';
   if not found then
     return false;
   end if;
@@ -31511,6 +30305,13 @@ begin
     if not has_window then
       perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
     end if;
+    -- The holder could not be replaced, so the new job is its successor. Under a policy, `ignore`
+    -- can take a key from a live job too. A job cannot wait for a job that waits for its parent.
+    if resolved.holder is not null and _replaces(r.dedup_mode)
+      and (r.parent_id is null or not _waits_for_job(resolved.holder, r.parent_id))
+    then
+      perform _link_predecessor(job_id, resolved.holder, r);
+    end if;
   end if;
 end
 $$;
@@ -31698,23 +30499,6 @@ begin
 end
 $$;
 
-create or replace function _warn_of_months(what text, period interval, remedy text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if date_trunc('month', period) <> interval '0' then
-    raise warning '% does not follow the calendar', what
-      using errcode = '01JQ1',
-        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
-          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
-        hint = remedy;
-  end if;
-end
-$$;
-
 create or replace function _warn_of_repeated_work(ids bigint[])
 returns void
 language plpgsql
@@ -31840,7 +30624,9 @@ begin
   from dead_job d where d.id = job_id
   union all
   select d.outcome, d.settings, d.redrives,
-    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    -- A job that on_dead has cancelled is kept beyond its keep_done.
+    case when d.restore_data <question mark> 'cause' then (d.restore_data ->> 'keep_done')::interval
+      else least(d.keep_until, d.done_at + _longest_duration()) - d.done_at end,
     (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
     _letter_options(d.payload)
   from done_job d where d.id = job_id and d.keep_until > clock;
@@ -31851,7 +30637,7 @@ begin
 
   options := jsonb_build_object(
     'expires_in', justify_hours(stored.expires_in),
-    'on_dead', stored.on_dead,
+    'on_dead', nullif(stored.on_dead, 'declared'),
     'keep_done', (
       select justify_hours(coalesce(stored.keep_done, '0'))
       from queue q
@@ -32103,7 +30889,8 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+  return exists (
+    select from stopping_lease s where s.job_id = job_id and abs(s.token) = token);
 end
 $$;
 
@@ -32215,62 +31002,181 @@ begin
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_await_predecessor(bigint,bigint)',
+    '_begin_claim(text,text,integer,interval,bigint,bigint)',
+    '_begin_move()',
+    '_cancel_if_queued(bigint)',
+    '_cancel_superseded(bigint[],text[])',
+    '_cancelled_for(bigint[])',
+    '_cause_has_returned(bigint)',
+    '_cause_kept_until(bigint)',
+    '_check_period(text,interval)',
+    '_check_schedule_owner(schedule_declaration,jsonb)',
+    '_check_schedule_record(jsonb)',
+    '_check_stranded_work(queue)',
+    '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
     '_claim_must_maintain(bigint,boolean)',
+    '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
+    '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_confirm_pruning(schedule_declaration,boolean,timestamp with time zone)',
     '_cost_of_ending()',
+    '_cost_of_review()',
+    '_count_and_hold_groups(queue,group_state[],text[],timestamp with time zone,bigint)',
+    '_crash_limit(bigint)',
     '_death_findings()',
+    '_declaration_items(schedule_declaration,jsonb[],boolean)',
+    '_defer_reviews(bigint[])',
+    '_delete_dormant_schedules(text[])',
+    '_delete_expired_history(regclass,date,integer)',
+    '_died_of_expiry(bigint)',
+    '_drop_queue(queue,boolean)',
     '_early_objects()',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_evaluate_dependencies(bigint[],bigint)',
+    '_evaluate_next_in_groups(queue,text[],bigint)',
+    '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_exported_schedules(bigint[])',
+    '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_fatal_crash_error(bigint)',
+    '_follow_up_queues(bigint[],timestamp with time zone)',
+    '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
+    '_has_failed(job)',
+    '_has_months(interval)',
+    '_has_succeeded(bigint)',
+    '_has_successor(declared_schedule,timestamp with time zone)',
+    '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
+    '_import_pause_note()',
+    '_import_schedule_records()',
     '_index_history(regclass)',
     '_index_unused_history()',
     '_irregular_history(bigint[],timestamp with time zone,integer)',
+    '_is_frequent(schedule,timestamp with time zone)',
+    '_is_key_held(bigint,text)',
     '_is_maintained_by_others(bigint)',
+    '_is_moving()',
+    '_is_open_to_public()',
+    '_is_paused_by_import(schedule)',
+    '_is_predecessor_link(boolean,jsonb)',
+    '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
     '_job_writes()',
+    '_jobs_to_import()',
+    '_keep_unwanted()',
+    '_keep_without_cause(bigint)',
+    '_known_options()',
     '_last_failed_run(job,timestamp with time zone)',
+    '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
+    '_link_dependencies(bigint[],bigint[])',
+    '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_lock_named_predecessor(bigint,bigint)',
+    '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_maintenance_is_pausing(bigint)',
+    '_mark_evaluated(bigint,bigint)',
+    '_max_maintenance_pause()',
+    '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
+    '_member_jobs(bigint[])',
     '_missing_schedules(timestamp with time zone)',
+    '_move_legacy_history()',
+    '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_new_write_limit()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_park_backlogs(bigint[],integer)',
+    '_park_blocked_groups(queue,integer,bigint,boolean)',
+    '_parked_groups(queue,integer,timestamp with time zone)',
+    '_pass_to_predecessor(loose_end,bigint,boolean)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
+    '_postpone(bigint[],bigint[],text[])',
+    '_predecessor_mark()',
+    '_predecessor_of(bigint,bigint,text)',
+    '_preview_dependents(bigint[])',
+    '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
+    '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
     '_ready_jobs_go_first(bigint)',
+    '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
+    '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
     '_reserve_writes(integer)',
+    '_restart_period(declared_schedule,boolean,timestamp with time zone)',
+    '_restore_batch(jsonb,bigint[],boolean)',
+    '_restore_cancelled_job(done_job)',
+    '_restore_dependents(bigint[])',
+    '_restore_obstacle(done_job,bigint[])',
+    '_review_cancelled_job(bigint)',
+    '_review_cancelled_jobs(bigint[],integer)',
+    '_review_dependents(bigint[])',
+    '_review_next_dependents(bigint,bigint,bigint)',
+    '_review_schedule(declared_schedule,boolean,timestamp with time zone)',
+    '_review_within_budget(bigint[])',
+    '_revive_schedule(text)',
+    '_run_claim(text,text,integer,interval,bigint,boolean,bigint,boolean,boolean)',
+    '_run_claim_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
     '_sample_dead_by_error(text,bigint[],bigint[])',
     '_sample_pages(regclass)',
     '_sample_retrying_by_error(bigint[])',
     '_sampling_lock_key(bigint)',
     '_scale_sample(bigint,bigint,bigint)',
+    '_scan_by_run_time(queue,integer,boolean,integer,boolean,bigint)',
+    '_scan_in_turn(queue,integer,boolean,boolean,bigint)',
     '_search_history_index(jsonb,integer)',
     '_search_jobs(jsonb,bigint,integer,bigint,integer)',
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
+    '_settle_crashes(bigint[],bigint[],text[],interval[])',
     '_slowly_failing_jobs(timestamp with time zone)',
+    '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
     '_sweep_stopped_attempts(integer)',
+    '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
+    '_try_history_lock()',
+    '_undo_crash(crash_count)',
+    '_unreported_declarers(declared_schedule)',
+    '_until_cause_ends()',
+    '_use_existing_child(bigint,bigint,bigint)',
+    '_waits_for_job(bigint,bigint)',
+    '_window_has_ended(bigint,text)',
+    '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
+    '_without_ids(bigint[],bigint[])',
     '_without_key(jsonb,text)',
+    '_write_limit_for(integer,bigint)',
     '_writes_left()',
+    '_writes_until(bigint)',
+    '_yield_slot_to_children(bigint)',
+    'begin_action(text)',
+    'end_action(text,text)',
+    'preview_cancel(bigint[])',
+    'purge_history(text,integer)',
+    'report_outage(bigint[],bigint[])',
+    'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
+    'declared_schedule',
     'discarded_job',
+    'dormant_schedules',
+    'imported_job',
+    'operator_action',
+    'schedule_report',
     'stopped_attempt']);
 end
 $$;
@@ -32310,6 +31216,11 @@ begin
       and c.name >= split_part(u.pattern, '*', 1) collate "C"
       and c.name <= replace(u.pattern, '*', '~') collate "C"
       and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+      -- As in _serves_queue, which would cost a call for each queue.
+      and (c.name = u.pattern collate "C" or not exists (
+        select
+        from (select s.name, s.current from queue s where s.dead_letter_queue_id = c.id offset 0) s
+        where s.current and s.name like _like_pattern(u.pattern) collate "C" escape '!'))
     order by c.name
     offset 0
   ) q
@@ -32725,7 +31636,13 @@ begin
     select e.ctid
     from stopping_lease e
     where e.ctid = any (examined)
-      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+      and not exists (
+        select from job j
+        where j.id = e.job_id
+          and (j.token = abs(e.token)
+            or e.token between j.token - _max_refunded_stops() and j.token
+              and _is_stop_announced(j.id, j.token - (j.lease_until is not null)::integer))
+        offset 0)
     for update skip locked));
   return found and cardinality(examined) = n;
 end
@@ -32746,6 +31663,9 @@ declare
   clock constant timestamptz := _now();
   announced integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('announce_stop');
+  end if;
   perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
   with held as (
     select distinct u.id, u.token
@@ -32794,6 +31714,9 @@ security definer
 set search_path from current
 as $$
 begin
+  if _is_open_to_public() then
+    perform _check_caller('poll_queues_expecting_commits');
+  end if;
   return query select * from _poll_queues(queues, expects_commits => true);
 end
 $$;
@@ -32822,6 +31745,9 @@ declare
   stored retry_state;
   failures integer;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('save_retry_state');
+  end if;
   if num_nulls(job_id, token, retries) > 0 or retries < 0 then
     raise exception 'job_id and token must not be null, and retries must be at least 0'
       using errcode = '22023';
@@ -32867,11 +31793,6 @@ begin
   values (job_id, _now() + interval '10 minutes', retries, failures, state)
   on conflict on constraint retry_state_pkey do update
   set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
-  if schema_version() < '0007' then
-    -- A downgrade that found no such state has committed since this call began.
-    raise exception 'the schema was downgraded to a release without retry states'
-      using errcode = 'JQ006';
-  end if;
   return 'saved';
 end
 $$;
@@ -32959,31 +31880,6 @@ begin
 end
 $$;
 
-create or replace function _confirm_pruning(
-  list schedule_declaration,
-  name_is_shared boolean,
-  clock timestamptz
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  update schedule_owner o set changed_at = clock
-  where o.state = 'pruned' and o.changed_at < clock
-    and _is_same_application(list, o.application, o.queues)
-    and not exists (select from schedule s where s.name = o.schedule)
-    and exists (
-      select from schedule_declaration d
-      where d.application = o.application and o.schedule = any (d.schedules)
-        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
-        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
-        -- Under a shared name, a list without a common schedule belongs to another service.
-        and (not name_is_shared or d.schedules && list.schedules));
-end
-$$;
-
 create or replace function _last_failed_run(j job, clock timestamptz)
 returns table (previous_failed_at timestamptz, failed_at timestamptz, run_time interval)
 language sql
@@ -33038,44 +31934,6 @@ as $$
     having count(e.failed_at) = 2
   ) failure
   offset 0
-$$;
-
-create or replace function _missing_schedules(clock timestamptz)
-returns table (name text, application text, refused_at timestamptz)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- A worker sends its first report within this time after its declaration.
-  report_delay constant interval := interval '10 seconds';
-begin
-  return query
-  select o.schedule, o.application, max(d.refused_at)
-  from schedule_owner o
-  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
-  -- A named application passes no queues, so its remaining schedules supply them.
-  cross join lateral (
-    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
-  ) known (queues)
-  where o.state = 'pruned'
-    and not exists (select from schedule s where s.name = o.schedule)
-    -- Until then, the rollout may still replace the refused worker.
-    and d.replaced_at <= clock - _rollout_period()
-    -- changed_at is the time at which a worker last applied the new list.
-    and d.refused_at > o.changed_at
-    and (
-      -- Of the workers that started since the rollout began, only later ones are still running.
-      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
-        -- A worker that started after the refusals has the new list, or it would have restored
-        -- the schedule. Before release 0009, its declaration did not advance changed_at.
-        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
-      from workers w
-      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
-        and (known.queues is null
-          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
-  group by o.schedule, o.application;
-end
 $$;
 
 create or replace function _slowly_failing_jobs(clock timestamptz)
@@ -34437,10 +33295,9 @@ begin
   select 'warning', 'commits wait for NOTIFY', 'server',
     format('on average, %s sessions waited for the lock of NOTIFY during %s seconds',
       round(total::numeric / samples), round(extract(epoch from samples * pause))),
-    'Transactions that notify commit one at a time, in all databases of the server. Upgrade '
-      'Python workers to 0.10 or later, or call wait_advice in your own consumers, or set '
-      'notify => false on their queues. Also look for a frozen worker, other programs that send '
-      'NOTIFY, and an absent synchronous standby.';
+    'Transactions that notify commit one at a time, in all databases of the server. Call '
+      'wait_advice in your own consumers, or set notify => false on their queues. Also look for a '
+      'frozen worker, other programs that send NOTIFY, and an absent synchronous standby.';
 end
 $$;
 
@@ -34548,6 +33405,9 @@ declare
   rank integer := 0;
   pause numeric;
 begin
+  if _is_open_to_public() then
+    perform _check_caller('wait_advice');
+  end if;
   select * into state from _advice_session_state();
   rate := (_ended_transactions() - state.counted) / greatest(asked_at - state.counted_at, 0.001);
 
@@ -34713,7 +33573,7 @@ declare
   clock constant double precision := date_part('epoch', _now());
 begin
   -- Only this session knows that it has left work, and a new session may claim only once.
-  if _next_maintenance_at(queue_id) = 0 then
+  if _next_maintenance_at(queue_id) <= 0 then
     return false;
   end if;
 
@@ -35046,57 +33906,28 @@ set jit = off
 as $$
 declare
   since constant timestamptz := _now() - interval '24 hours';
-  usual constant queue := _reset_queue_settings(null, '{}');
 begin
   return query
-  with exhausted as materialized (
-    select q.id as queue_id, q.name, j.id, j.attempt, _ended_by_lease(j.error) as ended_by_lease,
-      num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
-        and (q.max_attempts, q.retry_factor, q.retry_delay)
-          = (usual.max_attempts, usual.retry_factor, usual.retry_delay) as has_default_retries
-    from queue q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
-      from dead_job x
-      where x.queue_id = q.id and x.dead_at > since
-      order by x.dead_at desc
-      limit 100
-    ) j
-    where q.current and j.reason = 'max attempts exceeded'
-  )
   -- A job that outlasts its lease can die before anyone looks. It then harms no worker, so the
   -- severity is lower than in _crash_findings.
-  (select 'info', 'job keeps crashing', format('queue "%s"', e.name),
-    format('%s or more jobs have died of an expired lease in 24 hours, such as job %s',
-      count(*), max(e.id)),
+  select 'info', 'job keeps crashing', format('queue "%s"', q.name),
+    format('%s or more jobs have died of a crash in 24 hours, such as job %s',
+      count(*), max(j.id)),
     _expired_lease_hint() || 'A job may have done its work, so check before you redrive it. '
       || _listing_hint(jsonb_build_object(
-        'queue', e.name, 'state', 'dead', 'ids', array_agg(e.id order by e.id)))
-  from exhausted e
-  where e.ended_by_lease = 'expiry' and e.attempt >= _crashes_until_isolated()
-  group by e.name
-  order by e.name)
-  union all
-  (select 'info', 'short retry window', format('queue "%s"', e.name),
-    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
-      count(*), max(e.id)),
-    format('If an outage caused the errors, set retry_for on the task or the queue. A job that '
-      'always fails or exceeds max_run_time then also gets more attempts. For one day, run: '
-      'select %I.alter_queue(%L, options => %L);', current_schema(), e.name,
-      jsonb_build_object('retry_for', '1 day') || case
-        when exists (
-          select from queue_option o where o.queue_id = e.queue_id and o.name = 'max_crashes'
-          offset 0)
-        then '{}'
-        -- A job whose leases expire must not run more often than before.
-        else jsonb_build_object('max_crashes', usual.max_attempts)
-      end)
-  from exhausted e
-  where e.has_default_retries and e.attempt = usual.max_attempts
-    -- A job that outlasts its lease does so in every attempt, and retry_for would add more.
-    and e.ended_by_lease is null
-  group by e.queue_id, e.name
-  order by e.name);
+        'queue', q.name, 'state', 'dead', 'ids', array_agg(j.id order by j.id)))
+  from queue q
+  cross join lateral (
+    select x.id, x.reason, x.error, x.attempt
+    from dead_job x
+    where x.queue_id = q.id and x.dead_at > since
+    order by x.dead_at desc
+    limit 100
+  ) j
+  where q.current and j.reason = 'max attempts exceeded'
+    and _ended_by_lease(j.error) = 'expiry' and j.attempt >= _crashes_until_isolated()
+  group by q.name
+  order by q.name;
 end
 $$;
 
@@ -35212,73 +34043,12 @@ begin
 end
 $$;
 
-create or replace function _set_write_limit(writes bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('write_limit'), writes::text, true);
-
-create or replace function _open_write_budget()
-returns text
-language sql
-volatile
-return _set_write_limit(_job_writes() + 2000);
-
-create or replace function _pause_sweeps(queue_id bigint, took interval)
-returns text
-language sql
-volatile
-return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
-  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
-
 create or replace function _rank_lock_key(clock timestamptz, rank integer)
 returns bigint
 language sql
 stable
 return _advice_lock_key(
   'rank ' || rank::text, date_part('epoch', _polling_period_end(clock))::bigint);
-
-create or replace function _ready_jobs_go_first(queue_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_examined constant integer := 1000;
-  clock constant timestamptz := _now();
-begin
-  -- An end that is more than a second ahead means that the clock was set back.
-  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
-    return false;
-  end if;
-  -- No claim takes the jobs of a paused queue.
-  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
-    return false;
-  end if;
-  return exists (
-    select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
-      limit max_examined
-    ) due
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and (due.expires_at is null or due.expires_at > clock));
-end
-$$;
 
 create or replace function _release_advice_lock()
 returns boolean
@@ -35303,19 +34073,6 @@ exception when insufficient_privilege then
   return false;
 end
 $$;
-
-create or replace function _writes_left()
-returns bigint
-language sql
-volatile
-return greatest(0, coalesce(
-  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
-
-create or replace function _reserve_writes(n integer)
-returns text
-language sql
-volatile
-return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
 
 create or replace function _sample_dead_by_error(
   queue_name text,
@@ -35599,13 +34356,6 @@ begin
 end
 $$;
 
-create or replace function _sweep_pause_end(queue_id bigint)
-returns numeric
-language sql
-stable
-return coalesce(nullif(
-  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
-
 create or replace function _try_advice_lock(key bigint)
 returns boolean
 language plpgsql
@@ -35632,7 +34382,2447 @@ language sql
 immutable
 return case jsonb_typeof(filter) when 'object' then filter - key else filter end;
 
-create or replace function _retry_window_findings()
+create or replace function _await_predecessor(job_id bigint, lane_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  predecessor_id constant bigint := (
+    select l.on_id from link l
+    where l.job_id = _await_predecessor.job_id and _is_predecessor_link(l.child, l.result));
+begin
+  if predecessor_id is null then
+    return;
+  end if;
+  perform _add_lane(lane_id, linked => true);
+  update job j
+  set linked = true,
+    children = null,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency()
+      else coalesce(j.turn, _turn_queued()) end,
+    waits_for = case when j.run_at < 'infinity' then predecessor_id else j.waits_for end,
+    resume_at = _time_to_resume(j, _now()),
+    run_at = 'infinity'
+  where j.id = job_id;
+  -- The trigger link_committed does the rest, unless this transaction has locked the predecessor or
+  -- the trigger has fired before the job existed.
+  if (predecessor_id = any (_pending_link_flags())) is not true then
+    perform _flag_linked(array[predecessor_id]);
+    perform _cancel_if_queued(predecessor_id);
+  end if;
+end
+$$;
+
+create or replace function _begin_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  inout write_limit bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _begin_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if not _is_worker_label(worker) then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    write_limit := coalesce(write_limit, _new_write_limit());
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+create or replace function _begin_move()
+returns text
+language sql
+volatile
+return set_config(_setting_name('move'), 'on', true);
+
+create or replace function _cancel_if_queued(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  predecessor_id bigint;
+begin
+  loop
+    select _predecessor_of(j.id, _queue_of(j.lane_id), j.dedup_key) into predecessor_id
+    from job j where j.id = job_id and j.lease_until is null
+    for update skip locked;
+    exit when not found;
+    exit when cardinality(_cancel_superseded(array[job_id], null)) = 0;
+    job_id := predecessor_id;
+  end loop;
+end
+$$;
+
+create or replace function _cancel_superseded(ids bigint[], errors text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cancelled bigint[];
+  successors bigint[];
+  ended job[];
+begin
+  select array_agg(j.id order by j.id), array_agg(successor.id order by j.id)
+  into cancelled, successors
+  from (
+    select x.id, x.attempt, x.lease_until, x.token,
+      coalesce(nullif(x.run_at, 'infinity'), x.resume_at) as due
+    from job x
+    where x.id = any (ids) and x.dedup_key is not null
+    offset 0
+  ) j
+  cross join lateral (
+    select s.id, coalesce(nullif(s.run_at, 'infinity'), s.resume_at) as due
+    from link l
+    cross join lateral (
+      select x.id, x.run_at, x.resume_at from job x where x.id = l.job_id offset 0) s
+    where l.on_id = j.id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+    limit 1
+  ) successor
+  -- The job of an earlier window still runs, unless its delay would postpone its successor. If any
+  -- delay were enough, steady requests with one delay would cancel every job.
+  where (_has_started(j.token) or j.due > greatest(successor.due, _now()))
+    and not exists (
+      select from link l
+      where l.on_id = j.id and l.on_id > 0 and not _is_predecessor_link(l.child, l.result)
+      offset 0)
+    -- A parent that has not failed is about to run for the results of its children.
+    and not exists (
+      select from link l
+      where l.job_id = j.id and l.child
+        and (l.outcome is null or j.attempt = 0 and j.lease_until is null)
+      offset 0);
+  if cancelled is null then
+    return '{}'::bigint[];
+  end if;
+
+  update job j
+  set last_error = left(errors[width_bucket(j.id, ids)], 8192)
+  where j.id = any (cancelled) and errors[width_bucket(j.id, ids)] is not null;
+  with removed as (
+    delete from job j where j.id = any (cancelled) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  perform _finish_jobs(ended, 'cancelled');
+
+  -- Neither restore_job nor a repetition of the earlier request may bring the old payload back.
+  update done_job d
+  set restore_data = d.restore_data || '{"resubmitted": true}'
+  where d.id = any (cancelled);
+  perform _forward_external_ids(u.id, u.successor_id)
+  from unnest(cancelled, successors) u (id, successor_id);
+  -- The signals are copied, because moving them could wait for a sweep.
+  insert into job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)
+  select u.successor_id, s.created_at, _now(), s.bytes, true, s.name, s.value
+  from unnest(cancelled, successors) u (id, successor_id)
+  cross join lateral (
+    select * from job_step x
+    where x.job_id = u.id and x.depth = 0 and x.is_signal and x.outcome is null
+    offset 0) s
+  on conflict do nothing;
+  return cancelled;
+end
+$$;
+
+create or replace function _cancelled_for(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  waiting constant bigint[] := array(
+    select distinct w.id
+    from unnest(array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0)) w (id)
+    where not exists (select from job j where j.id = w.id offset 0));
+begin
+  -- Most calls end here, and so take no lock on history.
+  if waiting = '{}' then
+    return waiting;
+  end if;
+  return array(
+    select w.id
+    from unnest(waiting) w (id)
+    where exists (
+      select from done_job d
+      where d.id = w.id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+      offset 0)
+    order by w.id);
+end
+$$;
+
+create or replace function _cause_has_returned(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (
+      select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+      where l.job_id = job_id and l.outcome is null)
+    or exists (select from link l where l.job_id = job_id)
+      and not exists (select from link l where l.job_id = job_id and l.outcome <> 'acked');
+end
+$$;
+
+create or replace function _cause_kept_until(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  failed_id bigint;
+  kept_until timestamptz;
+begin
+  for failed_id in select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked' loop
+    kept_until := greatest(kept_until, case
+      when exists (select from dead_job d where d.id = failed_id) then _until_cause_ends()
+      when exists (
+        select from _successor(failed_id) letter (id), _stored_job(letter.id, clock) s
+        where s.state <> 'acked') then _until_cause_ends()
+      else (
+        select d.keep_until from done_job d
+        where d.id = failed_id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+        limit 1)
+    end);
+    exit when kept_until = _until_cause_ends();
+  end loop;
+  return kept_until;
+end
+$$;
+
+create or replace function _check_period(what text, period interval)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if _has_months(period) then
+    raise exception '% must not have months or years, because they vary in length', what
+      using errcode = '22023',
+        detail = format('%s = %s', what, period),
+        hint = case what
+          when 'every'
+          then 'Use cron => ''@monthly'', ''0 0 1 */3 *'' for quarters, or ''@yearly''.'
+          else 'Put the month or year into dedup_key, or use a schedule with cron => ''@monthly''.'
+        end || ' For a fixed period, give the number of days.';
+  end if;
+end
+$$;
+
+create or replace function _check_schedule_owner(list schedule_declaration, definition jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select o.application
+    from schedule_owner o
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where o.schedule = (definition ->> 'name') collate "C" and o.state = 'declared'
+      and o.queues is null and o.application <> list.application
+      and o.digest <> _json_digest(definition)
+      and not exists (select from dormant_schedules d where d.name = s.name));
+begin
+  if other is not null then
+    raise exception 'schedule "%" belongs to application "%"', definition ->> 'name', other
+      using errcode = 'JQ004',
+        hint = format('Rename the schedule. To move it to application "%s", start one worker with '
+          '--force-schedules, or call declare_schedules with force.', list.application);
+  end if;
+end
+$$;
+
+create or replace function _check_schedule_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s constant schedule := jsonb_populate_record(null::schedule, fields);
+begin
+  perform _check_queue_name(s.queue);
+  perform _check_schedule(s.name, s.misfire,
+    case when s.misfire_window > '0' then greatest(s.misfire_window, '1 s')
+      else s.misfire_window end,
+    s.overlap);
+  perform _check_times(
+    s.cron, case when s.every > '0' then greatest(s.every, '1 s') else s.every end, s.timezone);
+  perform _check_period('every', s.every);
+  perform _check_run_options(s.max_attempts, s.visibility_timeout, s.expires_in, s.retry_backoff,
+    s.retry_factor, s.retry_delay, s.retry_max_delay, s.retry_jitter);
+  perform _check_group(s.group_key);
+  perform _check_dedup(s.dedup_key, null, null, null, timed => false);
+  perform _apply_job_options(null, nullif(fields -> 'options', 'null'));
+  if not _is_valid_priority(s.priority) or jsonb_typeof(s.headers) <> 'object' then
+    raise exception 'field "priority" or "headers" has an invalid value' using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_stranded_work(target queue)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  named_by text;
+begin
+  if exists (select from dead_job d where d.queue_id = target.id) then
+    raise exception 'the queue has dead jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', target.name),
+        hint = 'Redrive or discard them, or use force => true. They can then never be redriven.';
+  end if;
+
+  -- The index of expiry days has these jobs together. That of the queue has all its history.
+  select format('job %s', d.id) into named_by
+  from (
+    select x.id, x.queue_id from done_job_expiring x
+    where (x.keep_until at time zone 'UTC')::date = (_until_cause_ends() at time zone 'UTC')::date
+    offset 0
+  ) d
+  where d.queue_id = target.id
+  limit 1;
+  if found then
+    raise exception 'the queue has cancelled jobs that a redrive would restore'
+      using errcode = 'JQ004',
+        detail = format('%s of queue "%s"', named_by, target.name),
+        hint = 'Redrive or discard the dead jobs that they waited for, or use force => true.';
+  end if;
+
+  select format('schedule "%s"', o.schedule) into named_by
+  from schedule_option o
+  where o.options #>> '{on_failure,queue}' = target.name
+    -- A DELETE on the view schedules leaves the options behind.
+    and exists (
+      select from schedule s where s.name = o.schedule and s.queue <> target.name offset 0)
+  union all
+  select format('job %s', h.job_id)
+  from failure_hook h
+  where h.job_id > 0 and h.on_failure ->> 'queue' = target.name
+    and (exists (select from job j where j.id = h.job_id offset 0)
+      or exists (select from dead_job d where d.id = h.job_id offset 0))
+  union all
+  select format('dead letter %s', f.letter_id)
+  from follow_up f
+  where f.letter_id is not null and f.queue = target.name
+    and exists (select from job j where j.id = f.letter_id offset 0)
+  limit 1;
+  if found then
+    raise exception 'the queue receives follow-up jobs'
+      using errcode = 'JQ004',
+        detail = format('the on_failure of %s names queue "%s"', named_by, target.name),
+        hint = 'Finish or remove the jobs and schedules that name it, or use force => true. Their '
+          'follow-up jobs are then lost.';
+  end if;
+end
+$$;
+
+create or replace function _choose_candidates(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_in_turn(
+      target, case when together then 1 else n end, linked, limited, write_limit);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_by_run_time(target, n, together, round, limited, write_limit);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain :=
+        _evaluate_dependencies(front.unevaluated[1:1000], write_limit) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_next_in_groups(target, front.groups, write_limit);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+create or replace function _claim_one_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  write_limit bigint,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query select * from _run_claim(
+      queue, worker, n, visibility_timeout, max_bytes, together, write_limit);
+  exception when sqlstate 'JQ001' then
+    -- _run_claim raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+create or replace function _claim_under_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _cost_of_review()
+returns integer
+language sql
+immutable
+return 10;
+
+create or replace function _count_and_hold_groups(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  write_limit bigint,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+  share integer;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _writes_until(write_limit) > 0 then
+      share := greatest(1000 / cardinality(held), 20);
+    else
+      -- A group that started no job is still in its lane, where the next claim finds it. The others
+      -- need a postponed job now.
+      continue when limits_moved_jobs and (key = any (started)) is not true;
+      share := 1;
+    end if;
+    if _hold_group(target, key, share) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
+end
+$$;
+
+create or replace function _crash_limit(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select (
+      select o.value::integer from queue_option o
+      where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+    from job j
+    -- Its producer has committed, so an outbox job is retried until it is delivered.
+    where j.id = job_id and not _is_outbox_job(j.max_attempts, j.headers));
+end
+$$;
+
+create or replace function _declaration_items(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean,
+  awaits_dormancy boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned',
+    t.queues is not null and t.dormant_since is null
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and not name_is_shared
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join declared_schedule t on t.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+create or replace function _defer_reviews(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  if ids = '{}' then
+    return;
+  end if;
+  with deferred as (
+    insert into passed_over (queue_id, job_id)
+    select d.queue_id, u.id
+    from unnest(ids) u (id), lateral (select x.queue_id from done_job x where x.id = u.id limit 1) d
+    returning queue_id
+  )
+  select array_agg(distinct d.queue_id) into queue_ids from deferred d;
+  perform _notify_if_idle(q.id) from unnest(queue_ids) q (id);
+end
+$$;
+
+create or replace function _delete_dormant_schedules(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  dormant text;
+begin
+  for dormant in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+    where d.schedule = any (names collate "C") and d.dormant_since is not null
+    for update skip locked
+  loop
+    perform _prune_schedule(dormant, _now());
+    -- Without an owner, even a refused list creates the schedule again, as a rollback requires.
+    delete from schedule_owner o where o.schedule = dormant collate "C";
+  end loop;
+end
+$$;
+
+create or replace function _delete_expired_history(part regclass, today date, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  allowed constant bigint := (_budget_left('history')).bytes;
+  address tid;
+  size bigint;
+  taken tid[] := array[]::tid[];
+  bytes bigint := 0::bigint;
+  days bigint;
+begin
+  for address, size in execute format($sql$
+    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
+      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
+      + coalesce(pg_column_size(last_error), 0)
+    from %s
+    where (keep_until at time zone 'UTC')::date < $1
+    order by (keep_until at time zone 'UTC')::date
+    limit $2$sql$, part) using today, n
+  loop
+    exit when bytes >= allowed;
+    taken := taken || address;
+    bytes := bytes + size;
+  end loop;
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < n then bytes else allowed end);
+  execute format($sql$
+    with deleted as (
+      delete from %s
+      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
+      returning keep_until
+    )
+    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
+  into days using today, taken;
+  return days;
+end
+$$;
+
+create or replace function _died_of_expiry(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive lineage (parent_id, reason) as (
+      select d.parent_id, d.reason from dead_job d where d.id = job_id
+      union
+      select d.parent_id, d.reason
+      from lineage a, lateral (select * from dead_job x where x.id = a.parent_id offset 0) d
+      where a.reason = 'parent died'
+    )
+    select from lineage a where a.reason = 'expired');
+end
+$$;
+
+create or replace function _drop_queue(target queue, force boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" receives the dead letters of "%s"', target.name, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', target.name),
+        hint = 'Wait for the jobs to finish, or use force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  perform _delete_queue_rows(target.id, null);
+  -- A locked row expires with its minute.
+  delete from queue_minute m
+  where m.ctid = any (array(
+    select o.ctid from queue_minute o
+    where o.minute > '-infinity' and o.queue_id = target.id
+    for update skip locked));
+  perform _notify_queue_change(target, dropped => true);
+  return dropped;
+end
+$$;
+
+create or replace function _evaluate_dependencies(ids bigint[], write_limit bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  free bigint;
+  early bigint;
+  dependent record;
+  allowed constant bigint[] := ids[1:least(_writes_until(write_limit), cardinality(ids))::integer];
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (allowed) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  -- A cancelled job can have many dependents of its own, so the limit is tested after each.
+  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
+    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
+    perform _apply_on_dead(array[dependent.id]);
+    exit when _writes_until(write_limit) = 0;
+  end loop;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child),
+    on_dead = nullif(j.on_dead, 'declared')
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at <> 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free + early;
+end
+$$;
+
+create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
+      ) x
+      where x.unevaluated
+      limit _writes_until(write_limit));
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_dependencies(candidates, write_limit);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
+create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  max_reach constant integer := 1000;
+  clock timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+  unparked boolean := false;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  write_limit := _write_limit_for(n, write_limit);
+  loop
+    -- The jobs are in the order of a claim, because the limit may cover only the first.
+    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
+      count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
+        and _last_lane(_evaluate_next_in_lanes.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    if candidates is not null then
+      ready := ready + _evaluate_dependencies(candidates, write_limit);
+    end if;
+    exit when ready >= n or _writes_until(write_limit) = 0;
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
+    else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      write_limit := _write_limit_for(n, write_limit);
+      clock := _now();
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function _exported_schedules(queue_ids bigint[])
+returns table (stored schedule, options jsonb)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s, (select o.options from schedule_option o where o.schedule = s.name)
+  from schedule s
+  where s.queue = any (array(select q.name from queue q where q.id = any (queue_ids)));
+end
+$$;
+
+create or replace function _fail_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out dead bigint[],
+  out cancelled bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+  has_keys boolean;
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    bool_or(x.dedup_key is not null)
+  into failed, failed_errors, dead, has_keys
+  from (
+    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if has_keys then
+    cancelled := _cancel_superseded(failed, failed_errors);
+    dead := _without_ids(dead, cancelled);
+  end if;
+  if dead is not null then
+    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
+      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
+  end if;
+end
+$$;
+
+create or replace function _fatal_crash_error(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The row of crash_count does not yet count this attempt.
+  crashes constant integer := (
+    select c.crashes + 1
+    from crash_count c
+    where c.job_id = _fatal_crash_error.job_id and exists (
+      select from job j where j.id = c.job_id and _crash_count_applies(j, c.token, c.attempt)
+      offset 0));
+begin
+  if crashes is not null and crashes >= _crash_limit(job_id) then
+    return format('max_crashes reached: the job crashed %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+create or replace function _follow_up_queues(queue_ids bigint[], clock timestamptz)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  names constant text[] := array(
+    select h.on_failure ->> 'queue'
+    from _exported_jobs(queue_ids, clock) x
+    cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+    where x.outcome is distinct from 'acked'
+    union
+    select j.payload #>> '{options,on_failure,queue}'
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select r.payload from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) j
+    where q.id in (select v.dead_letter_queue_id from queue v) and _is_dead_letter(j.payload)
+    union
+    select s.options #>> '{on_failure,queue}' from _exported_schedules(queue_ids) s);
+begin
+  return array(select q.id from queue q where q.name = any (names collate "C") and q.current);
+end
+$$;
+
+create or replace function _group_may_start(
+  target queue,
+  key text,
+  tail timestamptz,
+  write_limit bigint
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_next_in_groups(target, array[key], write_limit);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+create or replace function _has_evidence_of_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
+create or replace function _has_failed(j job)
+returns boolean
+language sql
+immutable
+return _has_started(j.token) and (j.attempt > 0 or j.last_error is not null);
+
+create or replace function _has_months(period interval)
+returns boolean
+language sql
+immutable
+return date_trunc('month', period) <> interval '0';
+
+create or replace function _has_succeeded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return exists (
+    select from done_job d
+    where d.id = job_id and d.keep_until > clock and d.outcome = 'acked'
+      and _is_dead_letter(d.payload) is not true);
+end
+$$;
+
+create or replace function _has_successor(declared declared_schedule, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from schedule s
+    join schedule_owner o on o.schedule = s.name
+    join schedule_report successor on successor.application = o.application
+    where s.name = declared.schedule and _serves_queue(successor.queues, s.queue)
+      and successor.silent_at > clock and isfinite(successor.silent_at)
+      -- Unrelated services may have one default name. Its later worker must therefore have taken
+      -- over the queue, and declare a schedule for it that the last declarer lacked.
+      and (o.state = 'undeclared' or exists (
+        select from schedule_report declarer
+        join schedule other on successor.schedules <question mark> other.name and other.queue = s.queue
+        where declarer.instance = declared.instance and _serves_queue(declarer.queues, s.queue)
+          and declarer.first_seen_at < successor.first_seen_at
+          and not declarer.schedules <question mark> other.name)));
+end
+$$;
+
+create or replace function _held_groups(target queue, clock timestamptz)
+returns table (key text, job_id bigint, duration interval)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest_start constant timestamptz := clock - interval '15 minutes';
+begin
+  -- Most queues have no group, which one probe shows.
+  if _is_paused(target.id, target.paused) or not exists (
+    select from job j
+    where _queue_of(j.lane_id) = target.id and j.group_key is not null
+      and j.turn = _turn_holds_slot())
+  then
+    return;
+  end if;
+  return query
+  select g.key collate "default", holder.id, clock - greatest(g.since, holder.failing_since)
+  from (select * from _parked_groups(target, 1000, clock) p where p.since < latest_start offset 0) g
+  cross join lateral (
+    select s.id,
+      case when s.last_error is null then null
+        -- A running job may have recovered from one or two failures, and simply take long.
+        when s.lease_until > clock and s.runs > _failure_threshold()
+          or (s.lease_until > clock) is not true and _substate(s.id, clock) = 'retrying'
+        then (
+          select min(f.failed_at)
+          from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
+      end as failing_since
+    from (
+      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      from job j
+      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
+        and j.turn = _turn_holds_slot()
+      limit 10
+    ) s
+    -- A job that is not failing comes first, because the group advances in its slot.
+    order by 2 desc nulls first
+    limit 1
+  ) holder
+  where holder.failing_since < latest_start;
+end
+$$;
+
+create or replace function _import_pause_note()
+returns text
+language sql
+immutable
+return 'imported, and paused until it is resumed or declared';
+
+create or replace function _import_schedule_records()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  source record;
+  imported schedule;
+  paused_names text[];
+begin
+  for source in
+    select l.line, l.fields from import_line l where l.type = 'schedule'
+    order by (l.fields ->> 'name') collate "C"
+  loop
+    imported := jsonb_populate_record(null::schedule, source.fields);
+    imported.payload := source.fields -> 'payload';
+    imported.times := _parse_cron(imported.cron);
+    imported.every := _fixed_interval(imported.every);
+    imported.timezone :=
+      case when imported.cron is not null then coalesce(imported.timezone, 'UTC') end;
+    imported.last_job_id := _imported_id(imported.last_job_id);
+    imported.changed_at := _now();
+    imported.last_error := case when not imported.paused then _import_pause_note() end;
+    imported.paused := true;
+    imported.tick_at := 'infinity';
+    imported.due_at := 'infinity';
+    insert into schedule values (imported.*) on conflict do nothing;
+    if found then
+      -- A DELETE on the view schedules leaves the options behind.
+      delete from schedule_option o where o.schedule = imported.name;
+      insert into schedule_option
+      select imported.name, source.fields -> 'options' where source.fields -> 'options' <> 'null';
+      if _is_paused_by_import(imported) then
+        paused_names := paused_names || imported.name;
+      end if;
+    elsif exists (select from schedule s where s.name = imported.name and s.queue <> imported.queue)
+    then
+      raise exception 'line %: schedule "%" exists for another queue', source.line, imported.name
+        using errcode = 'JQ004', hint = 'Rename one of the two schedules.';
+    end if;
+  end loop;
+  if paused_names is not null then
+    raise warning 'the imported schedules are paused until they are resumed or declared'
+      using errcode = '01JQ1',
+        detail = left(format('"%s"', array_to_string(paused_names, '", "')), 2000),
+        hint = 'Call resume_schedule for those that should run in this database.';
+  end if;
+end
+$$;
+
+create or replace function _is_frequent(s schedule, tick timestamptz)
+returns boolean
+language sql
+stable
+return s.misfire <> 'all' and case when s.every is not null then s.every < interval '1 hour'
+  else _next_tick(s.times, null, s.timezone,
+    _next_tick(s.times, null, s.timezone, tick - interval '1 microsecond'))
+    < tick + interval '1 hour' end;
+
+create or replace function _is_key_held(queue_id bigint, key text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return key is not null and exists (
+    select from queue q, _key_row(queue_id, key) k
+    where q.id = queue_id and q.current and coalesce(k.until > _now(), _can_run(k.job_id)
+      and not (_policy_frees_key_on_claim(q.policy) and _was_claimed(k.job_id))));
+end
+$$;
+
+create or replace function _is_moving()
+returns boolean
+language sql
+stable
+return coalesce(current_setting(_setting_name('move'), true), '') <> '';
+
+create or replace function _is_open_to_public()
+returns boolean
+language sql
+stable
+return has_function_privilege('public', '_check_caller'::regproc, 'execute');
+
+create or replace function _is_paused_by_import(checked schedule)
+returns boolean
+language sql
+immutable
+return (checked.paused and checked.last_error = _import_pause_note()) is true;
+
+create or replace function _predecessor_mark()
+returns jsonb
+language sql
+immutable
+return '"predecessor"'::jsonb;
+
+create or replace function _is_predecessor_link(child boolean, result jsonb)
+returns boolean
+language sql
+immutable
+return not child and result is not distinct from _predecessor_mark();
+
+create or replace function _is_refunded(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return (
+    select count(*) filter (where s.token = token) = 1 and count(*) <= _max_refunded_stops()
+    from stopping_lease s
+    -- A caller's token can be any number, and the subtraction must not overflow.
+    where s.job_id = job_id
+      and s.token between greatest(token, _max_refunded_stops() + 1) - _max_refunded_stops()
+        and token
+  );
+end
+$$;
+
+create or replace function _jobs_to_import()
+returns table (queue_id bigint, old_id bigint, digest bigint)
+language sql
+stable
+set search_path from current
+as $$
+  select
+    coalesce((select q.id from queue q where q.name = l.fields ->> 'queue' and q.current), 0),
+    l.id,
+    hashtextextended(jsonb_build_array(
+      l.fields -> 'queue', extract(epoch from (l.fields ->> 'enqueued_at')::timestamptz),
+      l.fields -> 'headers', l.fields -> 'payload')::text, 0)
+  from import_line l
+  where l.type in ('job', 'dead_job', 'done_job')
+$$;
+
+create or replace function _keep_unwanted()
+returns interval
+language sql
+immutable
+return interval '336 hours';
+
+create or replace function _keep_without_cause(queue_id bigint)
+returns interval
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select case when q.keep_dead < _longest_duration() then q.keep_dead else _keep_unwanted() end
+    from queue q where q.id = queue_id order by q.current desc, q.version desc limit 1);
+end
+$$;
+
+create or replace function _last_sweep_at()
+returns timestamptz
+language sql
+volatile
+set search_path from current
+as $$
+  select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s
+$$;
+
+create or replace function _link_dependencies(ids bigint[], dependencies bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+begin
+  -- 1. Flag the lanes, so that claims evaluate the links of their jobs.
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+
+  -- 2. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
+  -- was enqueued as suspended has an infinite run_at, and stays suspended. A job that is
+  -- already parked has one too, and must not become suspended.
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
+    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
+    resume_at = _time_to_resume(j, clock),
+    run_at = 'infinity'
+  where j.id = any (ids) and j.turn is distinct from _turn_parked_dependency();
+
+  -- 3. Link each job to each dependency.
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
+    from unnest(dependencies) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
+
+  -- 4. Flag at once the dependencies that this transaction has written, whose locks it holds.
+  perform _flag_linked(array(
+    select j.id from job j
+    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
+create or replace function _link_predecessor(job_id bigint, predecessor_id bigint, r job_request)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  own_row constant boolean := exists (
+    select from job j where j.id = predecessor_id and _written_by_this_xact(j.xmin));
+begin
+  -- _add_dependencies links a job that the request names, and on_dead then applies.
+  if predecessor_id = any (r.depends_on) then
+    return;
+  end if;
+  perform _defer_link_flag(predecessor_id) where not own_row;
+  insert into link (job_id, on_id, child, at_commit, result)
+  values (_link_predecessor.job_id, predecessor_id, false, not own_row, _predecessor_mark());
+  perform _flag_links_on_replica();
+end
+$$;
+
+create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (
+    select from link l
+    where l.job_id = _lock_named_predecessor.job_id and -l.on_id = -predecessor_id
+      and not _is_predecessor_link(l.child, l.result))
+  then
+    perform from job j where j.id = predecessor_id for key share;
+  end if;
+end
+$$;
+
+create or replace function _lock_recoverable_jobs(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_late integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[],
+  out stopped_at timestamptz,
+  out stopped_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_read constant bigint := n::bigint + _max_expired_run();
+begin
+  with candidates as materialized (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at, j.lease_until
+    from job j
+    where j.lane_id = _lock_recoverable_jobs.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    limit max_read
+  ), below_head as (
+    -- Each kind has its own limit, so that it does not wait for a backlog of the other.
+    select of_kind.*
+    from (values (true, n), (false, n_late)) kind (is_leased, max_jobs)
+    cross join lateral (
+      select locked.*
+      from candidates seen
+      cross join lateral (
+        select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.id = seen.id
+          -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+          and j.run_at = seen.run_at
+          and (j.lease_until is null or j.lease_until <= clock)
+        for update of j skip locked
+      ) locked
+      where (seen.lease_until is not null) = kind.is_leased
+        -- Jobs past expires_at are left to _dead_letter_expired.
+        and (seen.expires_at is null or seen.expires_at > clock)
+      limit kind.max_jobs
+    ) of_kind
+  ), past_head as (
+    select j.id, j.token, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_recoverable_jobs.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as materialized (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings))
+        and not _is_refunded(l.id, l.token)
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  ), last_read as (
+    select seen.run_at, seen.id from candidates seen offset max_read - 1
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed),
+    (select r.run_at from last_read r),
+    (select r.id from last_read r)
+  into retryable, exhausted, late, stopped_at, stopped_id
+  from classified c;
+end
+$$;
+
+create or replace function _maintenance_is_pausing(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  seconds_left constant double precision :=
+    -_next_maintenance_at(queue_id) - date_part('epoch', clock);
+begin
+  -- An end that is further away means that the clock was set back.
+  if seconds_left <= 0 or seconds_left > _max_maintenance_pause() then
+    return false;
+  end if;
+  -- An expired job is due but cannot run. The head passes it only when it moves next.
+  if _starts_with_expired_job(queue_id, clock) then
+    return false;
+  end if;
+  return exists (
+    select
+    from queue q
+    cross join lateral _first_due_at(q, clock) first_due
+    where q.id = queue_id and q.current and not q.paused and first_due <= clock);
+end
+$$;
+
+create or replace function _mark_evaluated(job_id bigint, n bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job j
+  set children = n, turn = case when j.group_key is not null then j.turn end
+  where j.id = job_id and j.children is distinct from n;
+end
+$$;
+
+create or replace function _max_maintenance_pause()
+returns double precision
+language sql
+immutable
+return 1::double precision;
+
+create or replace function _max_refunded_stops()
+returns integer
+language sql
+immutable
+return 20;
+
+create or replace function _member_jobs(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id));
+end
+$$;
+
+create or replace function _move_legacy_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with moved as (delete from done_job_legacy d where true returning d.*)
+  insert into done_job select * from moved m where m.keep_until > (select _now())
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  cursor_id constant bigint := _recovery_cursor_id(lane_id);
+  clock constant timestamptz := _now();
+begin
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid from mark m where m.lane_id = cursor_id for update skip locked));
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  select cursor_id, run_at, job_id, run_at, job_id, clock, clock, false
+  where job_id is not null;
+end
+$$;
+
+create or replace function _new_write_limit()
+returns bigint
+language sql
+volatile
+return _job_writes() + 2000;
+
+create or replace function _park_backlogs(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_batches constant integer := 30;
+  max_per_group constant integer := 10 * least(n, 1000);
+  write_limit constant bigint := _job_writes() + n + greatest(_renewable_rows(n), 0);
+  batches integer := 0;
+  target queue;
+begin
+  for target in
+    select q.*
+    from unnest(queue_ids) i (id)
+    cross join lateral (select * from queue v where v.id = i.id and v.current offset 0) q
+    where n > 0
+      and not q.paused
+      and exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id) and l.ordered
+        offset 0)
+  loop
+    -- Parking costs each job two more updates, so a queue whose first jobs can run is left alone.
+    while _starts_with_blocked_groups(target) loop
+      exit when not _park_blocked_groups(target, max_per_group, write_limit, in_sweep => true);
+      batches := batches + 1;
+      if batches = max_batches or _writes_until(write_limit) = 0 then
+        return target.id;
+      end if;
+      -- The next batch then does not read the index entries of this one.
+      perform _advance_heads(target.id);
+    end loop;
+  end loop;
+  return null;
+end
+$$;
+
+create or replace function _park_blocked_groups(
+  target queue,
+  n integer,
+  write_limit bigint,
+  in_sweep boolean default false
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  min_per_group constant integer := 100;
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- The groups share the writes, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_until(write_limit) / cardinality(keys), min_per_group))::integer;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_until(write_limit) = 0;
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    excess := '{}';
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+          and not (in_sweep and x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not (large or in_sweep) and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      -- The holder may have gained a child in this group since its wait began.
+      perform _yield_slot_to_children(h) from unnest(holders) h where slots = 1;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
+create or replace function _parked_groups(target queue, n integer, clock timestamptz)
+returns table (key text, jobs bigint, since timestamptz)
+language sql
+stable
+as $$
+  select g.group_key, g.jobs, g.since
+  from (
+    select p.group_key, count(*) as jobs, min(p.resume_at) as since
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane((target).id) and _last_lane((target).id)
+    ) l
+    cross join lateral (
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', n) j
+      union
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id desc
+      limit 1000)
+    ) p
+    where p.turn = _turn_parked_group()
+    group by p.group_key
+  ) g
+  where case when (select * from _has_group_limits((target).id))
+    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    else true end
+$$;
+
+create or replace function _pass_to_predecessor(
+  item loose_end,
+  predecessor_id bigint,
+  undone boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- The claim that evaluates the successor parks it again.
+  insert into link (job_id, on_id, child, result)
+  select l.job_id, predecessor_id, false, l.result
+  from link l
+  where l.on_id = item.job_id and l.on_id > 0 and _is_predecessor_link(l.child, l.result)
+  on conflict do nothing;
+
+  update dedup d
+  set job_id = predecessor_id, until = null
+  where d.ctid = (
+    select k.ctid
+    from dedup k
+    where k.ctid = (select r.row_id from _key_row(item.queue_id, item.dedup_key) r)
+      and k.job_id = item.job_id
+      and (undone or k.until is null or k.until <= clock)
+    for update skip locked);
+end
+$$;
+
+create or replace function _postpone(job_ids bigint[], tokens bigint[], errors text[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  item record;
+  since timestamptz;
+  deadline timestamptz;
+  actions text[] := array_fill('release'::text, array[cardinality(job_ids)]);
+  delays interval[] := array_fill(null::interval, array[cardinality(job_ids)]);
+  periods jsonb[] := array_fill(null::jsonb, array[cardinality(job_ids)]);
+  outcomes text[];
+begin
+  for item in
+    select distinct on (u.id, u.token) u.id, u.token, u.error, u.i,
+      starts_with(u.error, 'unknown task ') is true as is_unknown
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, i)
+    order by u.id, u.token, u.i
+  loop
+    perform from job j
+    where j.id = item.id and j.token = item.token and j.lease_until > clock
+    for no key update;
+    continue when not found;
+
+    select (e.details ->> 'postponed_at')::timestamptz into since
+    from (select * from job_error x where x.job_id = item.id order by x.number desc limit 1) e
+    where e.details @> jsonb_build_object('token', item.token - 1, 'unknown_task', item.is_unknown);
+    deadline := coalesce(since, clock)
+      + case when item.is_unknown then interval '24 hours' else interval '1 hour' end;
+    periods[item.i] := jsonb_build_object(
+      'postponed_at', coalesce(since, clock), 'token', item.token, 'unknown_task', item.is_unknown);
+    if clock >= deadline then
+      actions[item.i] := case when item.is_unknown then 'retry' else 'dead_letter' end;
+      continue;
+    end if;
+
+    if since is null then
+      perform _record_errors(array[item.id], array[item.error]);
+    end if;
+    if item.is_unknown then
+      -- As the job's last_error, this would still be reported after a newer worker has run it.
+      errors[item.i] := 'unknown task';
+    else
+      update job j set last_error = left(item.error, 8192) where j.id = item.id;
+    end if;
+    delays[item.i] := least(
+      greatest((clock - since) / 4, interval '1 second'), interval '5 minutes', deadline - clock);
+  end loop;
+
+  outcomes := _settle_mixed(job_ids, tokens, actions, null, errors, delays, null, null);
+  -- A sweep may hold the entry. A new period is better than making the worker wait.
+  update job_error e set details = p.period
+  from unnest(job_ids, periods, outcomes) p (id, period, outcome)
+  where p.period is not null and p.outcome in ('released', 'retried') and e.job_id = p.id
+    and e.number = (
+      select x.number from job_error x
+      where x.job_id = p.id
+        and x.number = (select max(y.number) from job_error y where y.job_id = p.id)
+      for no key update skip locked);
+  return outcomes;
+end
+$$;
+
+create or replace function _predecessor_of(job_id bigint, queue_id bigint, key text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select max(j.id)
+    from link l
+    cross join lateral (
+      select x.id, x.lane_id, x.dedup_key from job x where x.id = l.on_id offset 0) j
+    where l.job_id = _predecessor_of.job_id
+      and not l.child
+      and _queue_of(j.lane_id) = queue_id
+      and j.dedup_key = key collate "C");
+end
+$$;
+
+create or replace function _preview_dependents(returned bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- A restore can be given both a job and its dependent.
+  dependents constant bigint[] := array(
+    select d.id from unnest(_cancelled_dependents(returned, _unpark_batch())) d (id)
+    where d.id <> all (returned));
+begin
+  return query
+  with recursive blocked (id) as (
+    select u.id from unnest(dependents) u (id)
+    where exists (
+      select from link l
+      where l.job_id = u.id and l.outcome <> 'acked' and l.on_id <> all (returned || dependents)
+        and (not l.child or exists (
+          select from done_job x where x.id = u.id and x.restore_data <question mark> 'on_dead' offset 0))
+      offset 0)
+    union
+    select unnest(_cancelled_for(array[b.id])) from blocked b where b.id = any (dependents)
+  )
+  select u.id, case when u.id not in (select b.id from blocked b)
+    then coalesce(_restore_obstacle(d.ended, returned), 'restored') end
+  from unnest(dependents) u (id),
+    lateral (select x from done_job x where x.id = u.id limit 1) d (ended);
+end
+$$;
+
+create or replace function _put_list_in_force(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    -- The name of an application may differ between two versions of its code, so a list under any
+    -- name is replaced if one of its schedules has changed.
+    and (d.schedules && changed collate "C"
+      or not name_is_shared and _is_same_application(list, d.application, d.queues));
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+create or replace function _queues_to_export(queues text[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[] := array(
+    select distinct (_find_queue(u.name)).id from unnest(queues) u (name));
+  reachable constant bigint[] := _with_letter_queues(queue_ids);
+  origins constant text[] := array(
+    select distinct q.name from queue q where q.id = any (reachable));
+  holder record;
+begin
+  for holder in
+    select r.id, bool_and(x.is_own) as has_only_own
+    from unnest(reachable) r (id)
+    cross join lateral (
+      select j.payload from job j
+      where j.lane_id between _first_lane(r.id) and _last_lane(r.id) and j.lane_id > 0
+      union all
+      select d.payload from dead_job d where d.queue_id = r.id
+      offset 0
+    ) s
+    cross join lateral (
+      select (_is_dead_letter(s.payload) and s.payload ->> 'queue' = any (origins)) is true
+    ) x (is_own)
+    where r.id <> all (queue_ids)
+    group by r.id
+    having bool_or(x.is_own)
+  loop
+    if not holder.has_only_own then
+      raise exception 'the dead letters of the exported queues share a queue with other jobs'
+        using errcode = 'JQ004',
+          detail = format('queue "%s"',
+            (select q.name from queue q where q.id = holder.id limit 1)),
+          hint = 'Name that queue too. The export then has all its jobs.';
+    end if;
+    queue_ids := queue_ids || holder.id;
+  end loop;
+  return queue_ids;
+end
+$$;
+
+create or replace function _recent_death_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
 stable
@@ -35643,91 +36833,462 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := _now() - interval '24 hours';
-  usual constant queue := _reset_queue_settings(null, '{}');
+  clock constant timestamptz := _now();
 begin
   return query
-  select 'info', 'short retry window', format('queue "%s"', q.name),
-    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
-      d.jobs, d.example),
-    format('To outlast an outage, set retry_for on the task or the queue. For one day, run: '
-      'select %I.alter_queue(%L, options => ''{"retry_for": "1 day"}'');', current_schema(), q.name)
-  from queue q
-  cross join lateral (
-    select count(*) as jobs, max(j.id) as example
-    from (
-      select x.id, x.reason, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
-      from dead_job x
-      where x.queue_id = q.id and x.dead_at > since
-      order by x.dead_at desc
-      limit 100
-    ) j
-    where j.reason = 'max attempts exceeded' and j.attempt = usual.max_attempts
-      and num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
+  select 'warning', 'jobs are dying', format('queue "%s"', q.name),
+    format('the latest job died %s ago', date_trunc('second', clock - d.last_at)),
+    format('Fix the cause, then redrive the jobs. To count them by error, run: '
+      'select * from %I.count_dead_by_error(%L);', current_schema(), q.name)
+  from (
+    select c.queue, max(c.last_at) as last_at from death_count c
+    where c.last_at between clock - interval '10 minutes' and clock
+    group by c.queue
   ) d
-  where q.current and d.jobs > 0
-    and (q.max_attempts, q.retry_factor, q.retry_delay)
-      = (usual.max_attempts, usual.retry_factor, usual.retry_delay)
+  cross join lateral (select v.name from queue v where v.name = d.queue and v.current offset 0) q
   order by q.name;
 end
 $$;
 
-create or replace function _job_updates()
-returns bigint
-language sql
+create or replace function _record_declarer(report schedule_report, clock timestamptz)
+returns void
+language plpgsql
 volatile
-return pg_stat_get_xact_tuples_updated('job'::regclass);
-
-create or replace function _advice_observations()
-returns table (
-  asked_at numeric,
-  sampled_since numeric,
-  sampling_key bigint,
-  polled_until numeric,
-  waited numeric,
-  counted_at numeric,
-  counted bigint,
-  held_key bigint,
-  contended_rate numeric
-)
-language sql
-stable
+set search_path from current
 as $$
-  select *
-  from jsonb_to_record(
-    coalesce(nullif(current_setting(_setting_name('advice'), true), ''), '{}')::jsonb
-  ) s (asked_at numeric, sampled_since numeric, sampling_key bigint, polled_until numeric,
-    waited numeric, counted_at numeric, counted bigint, held_key bigint, contended_rate numeric)
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+  taken text;
+begin
+  for taken in
+    select d.schedule
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where report.schedules <question mark> d.schedule
+      and (d.dormant_since is not null or not exists (
+        select from schedule_report r where r.instance = d.instance and r.silent_at > clock))
+    for update skip locked
+  loop
+    perform _revive_schedule(taken);
+    update declared_schedule d set instance = report.instance, queues = report.queues
+    where d.schedule = taken collate "C";
+  end loop;
+
+  -- Workers of earlier releases did not report their schedules. A worker of the same application
+  -- supplies the queues, unless they were stored. A default name must also match by its queue.
+  update declared_schedule d set queues = coalesce(nullif(o.queues, '{}'), report.queues)
+  from schedule_owner o
+  where o.schedule = d.schedule and d.schedule = any (array(
+    select u.schedule
+    from declared_schedule u
+    join schedule_owner w on w.schedule = u.schedule
+    join schedule s on s.name = u.schedule and s.changed_at = u.changed_at
+    where u.queues is null and u.declared_at < clock - report_delay
+      and w.application = report.application
+      and (w.queues is distinct from '{}' or _serves_queue(report.queues, s.queue))
+    for update of u skip locked));
+end
 $$;
 
-create or replace function _history_partitions()
-returns table (part regclass, has_index boolean, index_definition text)
+create or replace function _recovery_cursor_id(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id - 9223372036854775807;
+
+create or replace function _restart_period(
+  declared declared_schedule,
+  declarer_is_silent boolean,
+  clock timestamptz
+)
+returns interval
 language plpgsql
 stable
 set search_path from current
 as $$
 begin
-  return query
-  select p.relid,
-    exists (
-      select from pg_index i
-      where i.indexrelid = to_regclass(quote_ident(n.index_name))
-        and i.indrelid = p.relid and i.indisvalid
-      offset 0),
-    format(
-      '%I on %I.%I (queue_id, enqueued_at) where outcome = ''cancelled'' or done_at < enqueued_at',
-      n.index_name, current_schema(), n.table_name)
-  from pg_partition_tree('done_job') p
-  cross join lateral (
-    select c.relname::text, c.relname::text || '_irregular' from pg_class c
-    where c.oid = p.relid
-    offset 0
-  ) n (table_name, index_name)
-  where p.isleaf;
+  -- A named application has declared a list without it, so this is no restart.
+  if exists (
+    select from schedule_owner o where o.schedule = declared.schedule and o.state = 'undeclared')
+  then
+    return interval '0';
+  end if;
+
+  -- A rollout has just added a schedule, which may be this one under a new name. A rollback must
+  -- not repeat its ticks. The period is not zero, because two services may have one default name.
+  if exists (
+    select from schedule_report r
+    join schedule_owner o on o.application = r.application and not r.schedules <question mark> o.schedule
+    join schedule added on added.name = o.schedule
+    join schedule s on s.name = declared.schedule and s.queue = added.queue
+    where r.instance = declared.instance
+      and added.changed_at > greatest(r.first_seen_at, clock - _rollout_period()))
+  then
+    return interval '10 seconds';
+  end if;
+
+  return case when declarer_is_silent then _rollout_period() else interval '5 minutes' end;
 end
 $$;
 
-create or replace function _index_history(part regclass)
+create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents bigint[];
+  candidate record;
+  ended done_job;
+  restored bigint[] := '{}'::bigint[];
+begin
+  if not dry_run then
+    parents := array(
+      select d.parent_id from done_job d where d.id = any (ids) order by d.id for update);
+    -- The lock keeps a parent from ending after the test below.
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+  ids := _still_matching(filter, ids);
+
+  for candidate in
+    select d as ended, d.dedup_key is not null
+      and row_number() over (partition by d.queue_id, d.dedup_key order by d.id) > 1 as repeats_key
+    from done_job d
+    where d.id = any (ids)
+    order by d.id
+  loop
+    ended := candidate.ended;
+    job_id := ended.id;
+    outcome := _restore_obstacle(ended, '{}');
+    -- A parent that a call has cancelled has lost its links. It gets them back once it is live.
+    if outcome = 'parent ended' and (ended.parent_id = any (restored)
+      or exists (select from job j where j.id = ended.parent_id))
+    then
+      outcome := case when _is_superseded(ended.id) then 'duplicate' end;
+    end if;
+    if outcome is null and dry_run then
+      outcome := case when candidate.repeats_key or _is_key_held(ended.queue_id, ended.dedup_key)
+        then 'duplicate' else 'restored' end;
+    elsif outcome is null then
+      outcome := replace(_restore_cancelled_job(ended), 'suspended', 'restored');
+    end if;
+    if outcome = 'restored' then
+      restored := array_append(restored, ended.id);
+    end if;
+    return next;
+  end loop;
+
+  if dry_run then
+    return query
+    select p.job_id, 'dependent restored'
+    from _preview_dependents(restored) p
+    where p.outcome = 'restored' and p.job_id <> all (ids);
+  else
+    return query
+    select r.job_id, 'dependent restored'
+    from _review_dependents(restored) r
+    where r.outcome = 'restored' and r.job_id <> all (ids);
+  end if;
+end
+$$;
+
+create or replace function _restore_cancelled_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  job_id constant bigint := ended.id;
+  target queue;
+begin
+  if _is_superseded(job_id) then
+    return 'duplicate';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
+
+create or replace function _restore_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  obstacles constant text[] := array(
+    select distinct format('job %s: %s', r.job_id, r.outcome)
+    from _review_dependents(ids) r
+    -- A new tree does the work of a superseded job.
+    where r.outcome not in ('restored', 'shortened', 'unchanged') and not _is_superseded(r.job_id)
+    order by 1);
+begin
+  if obstacles <> '{}' then
+    raise warning 'cannot restore every job that on_dead has cancelled'
+      using errcode = '01JQ1', detail = array_to_string(obstacles[1:10], ', ');
+  end if;
+end
+$$;
+
+create or replace function _restore_obstacle(ended done_job, redriven bigint[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case
+    when not exists (select from queue q where q.id = ended.queue_id and q.current)
+      then 'queue dropped'
+    when ended.parent_id is not null and _linked_parent(ended.id) is null
+      or ended.parent_id <> all (redriven)
+        and exists (select from dead_job p where p.id = ended.parent_id)
+      then 'parent ended'
+    when _is_superseded(ended.id) then 'duplicate'
+  end;
+end
+$$;
+
+create or replace function _review_cancelled_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  ended done_job;
+  has_returned boolean;
+  restorable_until timestamptz;
+  outcome text;
+begin
+  select * into ended from done_job d
+  where d.id = job_id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+  for update skip locked;
+  if not found then
+    return (
+      select 'locked' from done_job d
+      where d.id = job_id and d.keep_until > clock and d.restore_data <question mark> 'cause'
+      limit 1);
+  end if;
+
+  has_returned := _cause_has_returned(job_id);
+  -- With a failed prerequisite, the job would hold its dedup key and might never run. The lock on
+  -- its row makes the last of several concurrent redrives see the others.
+  if has_returned and _failed_dependency(job_id, ended.restore_data ->> 'on_dead') is null then
+    -- The lock keeps the parent from ending after the test for obstacles.
+    perform from job j where j.id = ended.parent_id for key share skip locked;
+    if not found and exists (select from job j where j.id = ended.parent_id) then
+      return 'locked';
+    end if;
+    -- Two redrives of different prerequisites would deadlock if they waited for these links.
+    if exists (
+      select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+      except
+      select * from (
+        select l.on_id from link l where l.job_id = job_id and l.outcome <> 'acked'
+        for share skip locked) x)
+    then
+      return 'locked';
+    end if;
+    outcome := coalesce(_restore_obstacle(ended, '{}'), _restore_cancelled_job(ended));
+    if outcome in ('restored', 'suspended') then
+      return 'restored';
+    end if;
+  end if;
+
+  if ended.keep_until <> _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  end if;
+  restorable_until := greatest(
+    _cause_kept_until(job_id),
+    -- Whatever has prevented the restore may pass, and the job can then be restored by hand.
+    case when has_returned then clock + _keep_without_cause(ended.queue_id) end);
+  if restorable_until = _until_cause_ends() then
+    return coalesce(outcome, 'unchanged');
+  elsif restorable_until is null then
+    -- Like a job that a caller has cancelled, it must now yield its external ids to a new job.
+    ended.restore_data := ended.restore_data - 'cause';
+  end if;
+  ended.keep_until := greatest(
+    ended.done_at + (ended.restore_data ->> 'keep_done')::interval, restorable_until);
+  -- An update would move the row to another partition, which fails a caller that waits for it.
+  perform _delete_done_job(job_id);
+  if ended.keep_until > clock then
+    insert into done_job values (ended.*);
+  else
+    perform _delete_side_rows(array[job_id]);
+    perform _record_discarded_jobs(array[job_id]);
+  end if;
+  return coalesce(outcome, 'shortened');
+end
+$$;
+
+create or replace function _review_cancelled_jobs(ids bigint[], n integer)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed bigint[];
+  deferred bigint[] := '{}'::bigint[];
+begin
+  while ids <> '{}' loop
+    changed := '{}'::bigint[];
+    deferred := deferred || ids[n + 1:];
+    foreach job_id in array ids[1:n] loop
+      n := n - 1;
+      outcome := _review_cancelled_job(job_id);
+      if outcome = 'locked' then
+        deferred := deferred || job_id;
+      elsif outcome is not null then
+        changed := changed || case when outcome <> 'unchanged' then array[job_id] end;
+        return next;
+      end if;
+    end loop;
+    ids := _cancelled_for(changed);
+  end loop;
+  perform _defer_reviews(deferred);
+end
+$$;
+
+create or replace function _review_dependents(ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return query
+  select * from _review_cancelled_jobs(_cancelled_for(ids), _unpark_batch() + cardinality(ids));
+end
+$$;
+
+create or replace function _review_next_dependents(queue_id bigint, job_id bigint, first_id bigint)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  n constant integer := _unpark_batch() / _cost_of_review();
+  ids constant bigint[] := array(
+    select l.job_id from link l
+    where l.on_id = job_id and l.on_id > 0 and l.job_id >= first_id
+    order by l.on_id, l.job_id
+    limit n + 1);
+begin
+  if cardinality(ids) > n then
+    insert into passed_over (queue_id, job_id, group_key)
+    values (queue_id, job_id, (-ids[n + 1])::text);
+  end if;
+  perform _review_within_budget(ids[1:n]);
+  return cardinality(ids[1:n]);
+end
+$$;
+
+create or replace function _review_schedule(
+  declared declared_schedule,
+  prune boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  declarers record;
+begin
+  -- Any declarer that has not stopped is live, or else silent after a crash or an outage.
+  select count(*) > 0 as any_left, coalesce(bool_or(w.silent_at > clock), false) as any_live
+  into declarers
+  from (
+    select r.silent_at from schedule_report r
+    where not r.stopped and r.schedules <question mark> declared.schedule
+    union all
+    -- A worker that started later would have revived the schedule by declaring it.
+    select u.silent_at from _unreported_declarers(declared) u
+    where u.first_seen_at <= coalesce(declared.dormant_since, 'infinity')
+  ) w;
+
+  if declarers.any_live then
+    perform _revive_schedule(s.name)
+    from declared_schedule d
+    join schedule s on s.name = d.schedule
+    where d.schedule = declared.schedule and d.dormant_since is not null
+    for update skip locked;
+    return;
+  end if;
+
+  if declared.dormant_since is null and (_has_successor(declared, clock) or not exists (
+    select from unnest(declared.queues) q
+    where not exists (
+      -- A worker without regular reports may have crashed long ago.
+      select from schedule_report r
+      where r.silent_at > clock and isfinite(r.silent_at) and _serves_queue(r.queues, q))))
+  then
+    update declared_schedule d
+    set dormant_since = clock,
+      restart_until = clock + _restart_period(declared, declarers.any_left, clock)
+    where d.schedule = (
+      -- A worker may have declared the schedule since the caller read the row.
+      select u.schedule from declared_schedule u
+      where u.schedule = declared.schedule and u is not distinct from declared
+      for update skip locked);
+  end if;
+
+  if prune and (not declarers.any_left or declared.restart_until <= clock) then
+    perform _delete_dormant_schedules(array[declared.schedule]);
+  end if;
+end
+$$;
+
+create or replace function _review_within_budget(ids bigint[])
 returns void
 language plpgsql
 volatile
@@ -35735,19 +37296,3172 @@ set search_path from current
 set lock_timeout = '20 ms'
 as $$
 declare
-  definition text;
+  -- The budget of a large sweep is meant for cheaper rows.
+  allowed constant integer := least((_budget_left('dependents')).n, _unpark_batch());
 begin
-  select p.index_definition into definition
-  from _history_partitions() p
-  where p.part = _index_history.part and not p.has_index;
-  if found then
-    execute 'create index ' || definition;
-  end if;
-exception when others then
-  -- An event trigger may forbid DDL, for example. Searches do not need the index.
-  raise debug 'cannot index %: %', part, sqlerrm;
+  perform _spend_budget('dependents', count(*) * _cost_of_review())
+  from _review_cancelled_jobs(ids, (allowed + _cost_of_review() - 1) / _cost_of_review());
+exception when lock_not_available then
+  perform _defer_reviews(ids);
 end
 $$;
+
+create or replace function _revive_schedule(schedule_name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  dormant declared_schedule;
+  revived schedule;
+begin
+  select * into dormant from declared_schedule d
+  where d.schedule = schedule_name collate "C" and d.dormant_since is not null
+  for update;
+  if not found then
+    return;
+  end if;
+  update declared_schedule d set dormant_since = null, restart_until = null
+  where d.schedule = dormant.schedule;
+  select * into revived from schedule s
+  where s.name = dormant.schedule and s.changed_at = dormant.changed_at and not s.paused
+  for update;
+  if not found then
+    return;
+  end if;
+  if clock >= dormant.restart_until and revived.tick_at < clock then
+    revived.tick_at := _next_tick(revived.times, revived.every, revived.timezone, clock);
+  end if;
+  update schedule s set tick_at = revived.tick_at, due_at = revived.tick_at
+  where s.name = revived.name;
+  perform _notify_of_jobs(q.id, can_start => revived.tick_at <= clock) from queue q
+  where q.name = revived.queue and q.current and revived.tick_at < clock + interval '1 minute';
+end
+$$;
+
+create or replace function _run_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  write_limit bigint default null,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _begin_claim(queue, worker, n, visibility_timeout, max_bytes, write_limit);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_under_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  elsif target.has_groups or together then
+    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
+      target.write_limit);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _run_claim.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _run_claim.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _run_claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _run_claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+create or replace function _run_claim_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _run_claim_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+create or replace function _scan_by_run_time(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  write_limit bigint,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The later rounds read past the jobs that the claim has not parked. That costs a tenth as much.
+  lookahead constant integer := case when round = 1 then 5000 else 10000 end;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
+  clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_may_start(coalesce(own, target), ready.group_key, tail, write_limit) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
+
+create or replace function _scan_in_turn(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  write_limit bigint,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_next_in_groups(target, groups, write_limit);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function _settle_crashes(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashed record;
+  cancelled bigint[];
+begin
+  perform _lock_batch(job_ids, tokens);
+  select array_agg(c.id) filter (where c.limit_error is null) as retryable,
+    array_agg(c.id order by c.id) filter (where c.limit_error is not null) as exhausted,
+    array_agg(c.error order by c.id) filter (where c.limit_error is not null) as attempt_errors,
+    array_agg(concat_ws(E'\n', c.limit_error, c.error) order by c.id)
+      filter (where c.limit_error is not null) as final_errors,
+    array_agg(c.ordinal) filter (where c.limit_error is not null) as ended_items
+  into crashed
+  from (
+    select distinct on (u.id) u.id, u.error, u.ordinal, _fatal_crash_error(u.id) as limit_error
+    from unnest(job_ids, tokens, errors) with ordinality u (id, token, error, ordinal)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > _now()
+      -- _lock_batch tries only one token of an id that is repeated.
+      for update
+    ) valid
+    order by u.id, u.ordinal
+  ) c;
+
+  if crashed.exhausted is not null then
+    perform _record_errors(crashed.exhausted, crashed.attempt_errors);
+    cancelled := _cancel_superseded(crashed.exhausted, crashed.attempt_errors);
+    perform _dead_letter_jobs(
+      array_agg(u.id order by u.id), 'max attempts exceeded', array_agg(u.error order by u.id))
+    from unnest(crashed.exhausted, crashed.final_errors) u (id, error)
+    where u.id <> all (cancelled)
+    having count(*) > 0;
+  end if;
+  if crashed.retryable is not null then
+    perform _record_crashes(crashed.retryable);
+  end if;
+  return array(
+    select case
+      when (r.ordinal = any (crashed.ended_items)) is not true then r.outcome
+      when job_ids[r.ordinal] = any (cancelled) then 'cancelled'
+      else 'dead' end
+    from retry_many(job_ids, tokens, errors, delays) r);
+end
+$$;
+
+create or replace function _starts_with_blocked_groups(target queue)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined_jobs constant integer := 1000;
+  examined_groups constant integer := 100;
+  clock constant timestamptz := _now();
+begin
+  return (
+    select 2 * sum(g.jobs) filter (
+      where case when g.key is not null then _free_slots(target, g.key) <= 0 end) > sum(g.jobs)
+    from (
+      select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
+      from (
+        select due.group_key collate "C" as key
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select j.group_key
+          from job j
+          where j.lane_id = lane.id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and j.run_at <= clock
+            and j.lease_until is null
+          order by j.run_at, j.id
+          limit examined_jobs
+        ) due
+        limit examined_jobs
+      ) first_jobs
+      group by first_jobs.key
+      order by count(*) desc
+      limit examined_groups
+    ) g
+    where g.all_jobs = examined_jobs
+  ) is true;
+end
+$$;
+
+create or replace function _trim_unswept_history(clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  today constant date := (clock at time zone 'UTC')::date;
+  -- In a new installation, the day begins with the first queue.
+  swept_at constant timestamptz := coalesce(
+    _last_sweep_at(), (select q.created_at from queue q order by q.version limit 1));
+  part regclass;
+begin
+  -- A sweep in the distant future means that the clock was set back.
+  if swept_at between clock - interval '24 hours' and clock + interval '24 hours' then
+    return false;
+  end if;
+  while (_budget_left('history')).n > 0 loop
+    select d.tableoid::regclass into part
+    from done_job_expiring d
+    where (d.keep_until at time zone 'UTC')::date < today
+    limit 1;
+    if not found or not _try_history_lock() then
+      return false;
+    end if;
+    perform _delete_expired_history(part, today, (_budget_left('history')).n);
+  end loop;
+  return true;
+end
+$$;
+
+create or replace function _try_history_lock()
+returns boolean
+language sql
+volatile
+set search_path from current
+as $$
+  select pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31)
+$$;
+
+create or replace function _undo_crash(crash crash_count)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  remaining constant integer := crash.crashes - 1;
+begin
+  insert into stopped_attempt (job_id, number)
+  select e.job_id, e.number from job_error e where e.job_id = crash.job_id
+  order by e.number desc limit 1
+  on conflict do nothing;
+  if not found then
+    return;  -- The lease is already exempt, so the row counts only earlier crashes.
+  end if;
+
+  if remaining = 0 then
+    delete from crash_count c where c.job_id = crash.job_id and c.token = crash.token;
+    -- As in _record_reported_failures, but the job may have begun another attempt.
+    insert into suspect (job_id, attempt, max_held, since)
+    values (crash.job_id, crash.attempt, _max_integer(), _now())
+    on conflict (job_id) do update
+    set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
+    return;
+  end if;
+  update crash_count c set crashes = remaining
+  where c.job_id = crash.job_id and c.token = crash.token;
+  if remaining = 1 then
+    delete from suspect s where s.job_id = crash.job_id;
+  elsif remaining < _crashes_until_isolated() then
+    update suspect s set max_held = 4 where s.job_id = crash.job_id;
+  end if;
+end
+$$;
+
+create or replace function _unreported_declarers(declared declared_schedule)
+returns setof worker_report
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select w.*
+  from worker_report w
+  where not w.stopped
+    and not exists (select from schedule_report r where r.instance = w.instance)
+    -- Once a worker has reported the schedule, the workers of unrelated queues do not count.
+    and (declared.instance is null
+      or exists (select from unnest(declared.queues) q where _serves_queue(w.queues, q)));
+end
+$$;
+
+create or replace function _until_cause_ends()
+returns timestamptz
+language sql
+immutable
+return timestamptz '9999-01-01 00:00+00';
+
+create or replace function _use_existing_child(parent_id bigint, job_id bigint, new_root_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  parent_tree constant bigint := (
+    select coalesce(j.tree_id, j.id) from job j where j.id = parent_id);
+  matched record;
+begin
+  -- The job may be a sibling, or a dependency of the parent.
+  if exists (select from link l where l.job_id = parent_id and -l.on_id = -job_id) then
+    return;
+  end if;
+  -- Wait for a transaction that is ending the job. The block always rolls back, so that it keeps no
+  -- transaction id, and the advisory lock must therefore be taken outside it.
+  perform pg_advisory_xact_lock_shared(_link_lock_key());
+  begin
+    perform _require_live_jobs(array[job_id]);
+    raise exception 'roll back the block' using errcode = 'JQ003';
+  exception when sqlstate 'JQ003' then
+    null;
+  end;
+  select coalesce(j.tree_id, j.id) as tree, _is_dead_letter(j.payload) as is_letter into matched
+  from job j where j.id = job_id;
+
+  if found and matched.is_letter is not true then
+    -- The children of a newer tree may depend on this one; see _add_dependencies. A new tree is
+    -- exempt, because a concurrent producer can commit a job with a higher id than its root.
+    if matched.tree > parent_tree and parent_tree is distinct from new_root_id
+      or _waits_for_job(job_id, parent_id)
+    then
+      raise exception 'a duplicate child could create a dependency cycle'
+        using errcode = 'JQ004',
+          detail = format('%s: job %s cannot depend on job %s', _tree_node(), parent_id, job_id),
+          hint = 'Give the child another key or external id, or enqueue it when that job is done.';
+    end if;
+    perform _link_dependencies(array[parent_id], array[job_id]);
+  elsif _has_succeeded(job_id) then
+    perform _add_ended_children(array[parent_id],
+      jsonb_build_array(jsonb_build_object('outcome', 'acked')
+        || case when d.result is null then '{}' else jsonb_build_object('result', d.result) end))
+    from done_job d where d.id = job_id;
+  elsif exists (select from _stored_job(job_id, _now())) then
+    -- The job is dead or cancelled, or is the dead letter that has taken over an external id.
+    raise exception 'a child is a duplicate of a dead or cancelled job'
+      using errcode = 'JQ004',
+        detail = format('%s: job %s', _tree_node(), job_id),
+        hint = 'Its parent would run without it. Redrive or discard the job that has failed.';
+  end if;
+end
+$$;
+
+create or replace function _waits_for_job(job_id bigint, other_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    with recursive awaited (id) as (
+      select _waits_for_job.job_id
+      union
+      select l.on_id
+      from awaited a, lateral (
+        select x.on_id from link x where x.job_id = a.id and x.outcome is null offset 0) l
+    )
+    select from awaited a where a.id = other_id);
+end
+$$;
+
+create or replace function _window_has_ended(queue_id bigint, key text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _key_row(queue_id, key) k where k.until <= _now());
+end
+$$;
+
+create or replace function _with_letter_queues(queue_ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+      where q.dead_letter_queue_id is not null
+    )
+    table needed);
+end
+$$;
+
+create or replace function _without_ids(ids bigint[], removed bigint[])
+returns bigint[]
+language sql
+immutable
+return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
+
+create or replace function _write_limit_for(n integer, write_limit bigint)
+returns bigint
+language sql
+volatile
+return greatest(write_limit, _job_writes() + 2::bigint * n + 100);
+
+create or replace function _writes_until(write_limit bigint)
+returns bigint
+language sql
+volatile
+return greatest(0, write_limit - _job_writes());
+
+create or replace function _yield_slot_to_children(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  max_searched constant integer := 10000;
+  clock constant timestamptz := _now();
+  holder record;
+begin
+  select _queue_of(j.lane_id) as queue_id, j.group_key into holder
+  from job j
+  where j.id = job_id and j.linked and j.lease_until is null
+    -- A CASE keeps the planner from using the indexes of groups and lanes.
+    and case when j.turn = _turn_holds_slot() and j.run_at > clock then _is_in_wait(j.id) end
+  for no key update skip locked;
+  if not found then
+    return false;
+  end if;
+  if not exists (
+    with recursive prerequisites (id, in_group) as (
+      select job_id, false
+      union
+      select x.id, _queue_of(x.lane_id) = holder.queue_id and x.group_key = holder.group_key
+      from prerequisites p
+      cross join lateral (
+        select k.on_id from link k where k.job_id = p.id and k.outcome is null offset 0) l
+      cross join lateral (
+        select j.id, j.lane_id, j.group_key from job j where j.id = l.on_id offset 0) x
+    )
+    select
+    from (select p.in_group, row_number() over () as number from prerequisites p) s
+    where s.in_group or s.number > max_searched)
+  then
+    return false;
+  end if;
+  update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+  perform _unpark_group_jobs(array[_slot_item(holder.queue_id, holder.group_key)]);
+  return true;
+end
+$$;
+
+create or replace function begin_action(key text)
+returns table (is_first boolean, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  expired_before constant timestamptz := _now() - interval '1 day';
+begin
+  perform _check_caller('begin_action');
+  if key is null or octet_length(key) not between 1 and 200 then
+    raise exception 'key must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  insert into operator_action (key, began_at) values (begin_action.key, _now())
+  on conflict do nothing;
+  is_first := found;
+  select a.outcome into outcome from operator_action a where a.key = begin_action.key collate "C";
+  -- Each action adds one row, so this limit keeps up with them.
+  delete from operator_action d where is_first and d.ctid = any (array(
+    select a.ctid from operator_action a
+    where a.began_at < expired_before
+    order by a.began_at
+    limit 100
+    for update skip locked));
+  return next;
+end
+$$;
+
+create or replace function end_action(key text, outcome text default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('end_action');
+  perform _check_not_null('key', key);
+  if outcome is null then
+    delete from operator_action a where a.key = end_action.key collate "C" and a.outcome is null;
+  else
+    update operator_action a set outcome = end_action.outcome
+    where a.key = end_action.key collate "C" and a.outcome is null;
+  end if;
+  return found;
+end
+$$;
+
+create or replace function preview_cancel(job_ids bigint[])
+returns table (job_id bigint, outcome text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  with recursive given as (
+    select j.id, j.keep_done from job j where j.id = any (job_ids)
+  ), down (id) as (
+    select g.id from given g
+    union
+    select l.job_id
+    from down p
+    cross join lateral (
+      select x.job_id, x.child from link x
+      where x.on_id = p.id and x.on_id > 0 and not _is_predecessor_link(x.child, x.result)
+      offset 0
+    ) l
+    cross join lateral (select x.on_dead from job x where x.id = l.job_id offset 0) j
+    -- Without on_dead, only a failed dependency cancels a job, as in _failed_dependency.
+    where coalesce(j.on_dead in ('cancel', 'declared'), not l.child)
+  )
+  select g.id, case when g.keep_done is null then 'deleted' else 'kept' end from given g
+  union all
+  (select w.id, 'dependent' from down w where w.id <> all (job_ids) limit _unpark_batch())
+  order by 1;
+end
+$$;
+
+create or replace function purge_history(queue text, n integer default null)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  batch_size constant integer := 10000;
+  queue_ids bigint[];
+  ids bigint[];
+  deleted bigint := 0::bigint;
+begin
+  perform _check_caller('purge_history');
+  if n < 0 then
+    raise exception 'n is % but must be at least 0', n using errcode = '22023';
+  end if;
+  -- History outlasts its queue, so dropped queues count too. Each branch has its own index.
+  queue_ids := array(
+    select q.id from queue q where q.name = purge_history.queue collate "C" and q.current
+    union
+    select q.id from queue q where q.name = purge_history.queue collate "C" and not q.current);
+  if queue_ids = '{}' then
+    perform _find_queue(queue); -- Raises the error.
+  end if;
+
+  -- One query selects all batches. A query for each would pass the rows of the earlier ones.
+  for ids in
+    select array_agg(h.id)
+    from (
+      select d.id, row_number() over () / batch_size as batch
+      from done_job d
+      where d.queue_id = any (queue_ids)
+        and (d.restore_data <question mark> 'cause' and d.keep_until > clock) is not true
+      limit n
+    ) h
+    group by h.batch
+  loop
+    -- A job that was restored in the meantime needs its side rows.
+    with removed as (delete from done_job d where d.id = any (ids) returning d.id)
+    select array(select r.id from removed r) into ids;
+    perform _delete_side_rows(ids);
+    perform _record_discarded_jobs(ids);
+    deleted := deleted + cardinality(ids);
+  end loop;
+  return deleted;
+end
+$$;
+
+create or replace function report_outage(job_ids bigint[], tokens bigint[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lease record;
+  subject job;
+  crash crash_count;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_outage');
+  end if;
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  for lease in
+    select distinct u.id, u.token from unnest(job_ids, tokens) u (id, token) order by 1, 2
+  loop
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    select * into subject from job j where j.id = lease.id and j.token >= lease.token
+    for no key update;
+    -- A refunded lease has added no crash, so the job's count is that of earlier leases.
+    continue when not found or _is_refunded(lease.id, lease.token);
+
+    select * into crash
+    from crash_count c
+    where c.job_id = lease.id and c.token >= lease.token
+      and _crash_count_applies(subject, c.token, c.attempt) and _may_be_suspect(subject.last_error);
+    if found then
+      perform _undo_crash(crash);
+      insert into stopping_lease values (crash.job_id, -crash.token) on conflict do nothing;
+    elsif subject.lease_until <= _now() then
+      -- The lease has not been recovered yet.
+      insert into stopping_lease values (subject.id, -subject.token) on conflict do nothing;
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function report_schedules(
+  instance text,
+  queues text[],
+  schedules jsonb[] default null,
+  application text default null,
+  prune boolean default false,
+  stopped boolean default false,
+  every interval default '10 seconds'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  silent_at timestamptz;
+  report schedule_report;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('report_schedules');
+  end if;
+  if not coalesce(length(instance) <= 200, false) then
+    raise exception 'instance must have at most 200 characters' using errcode = '22023';
+  elsif num_nulls(prune, stopped) > 0 then
+    raise exception 'prune and stopped must not be null' using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  elsif exists (select from unnest(schedules) s where s ->> 'name' is null) then
+    raise exception 'each schedule must be an object with a name' using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _require_read_committed('report_schedules');
+  silent_at := case
+    when stopped then clock else coalesce(clock + 3.5 * _fixed_interval(every), 'infinity') end;
+
+  if schedules is null then
+    update schedule_report r set stopped = stopped, silent_at = silent_at
+    where r.instance = instance collate "C"
+    returning r.* into report;
+    if not found then
+      return false;
+    end if;
+  else
+    delete from schedule_report r
+    where r.instance = any (array(
+      select o.instance from schedule_report o
+      where o.silent_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+      limit 1000
+      for update skip locked));
+    insert into schedule_report as r
+    select instance, regexp_replace(application collate "C", '^default:', ''), queues,
+      coalesce(jsonb_object_agg(s ->> 'name', encode(_json_digest(s), 'base64')), '{}'),
+      stopped, clock, silent_at
+    from unnest(schedules) s
+    on conflict on constraint schedule_report_pkey do update
+    set (application, queues, schedules, stopped, silent_at) = (excluded.application,
+      excluded.queues, excluded.schedules, excluded.stopped, excluded.silent_at)
+    returning r.* into report;
+  end if;
+
+  perform _record_declarer(report, clock);
+  perform _review_schedule(d, prune, clock)
+  from declared_schedule d
+  join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+  where not exists (
+      select from schedule_report r where r.instance = d.instance and r.silent_at > clock)
+    -- A review reads all reports, so each worker does those of its own queues.
+    and d.queues is not null
+    and exists (select from unnest(d.queues || s.queue) q where _serves_queue(report.queues, q));
+  return true;
+end
+$$;
+
+create or replace view dormant_schedules as
+select s.name, s.queue, d.dormant_since
+from declared_schedule d
+join schedule s on s.name = d.schedule and s.changed_at = d.changed_at
+where d.dormant_since is not null;
+
+create or replace function _delete_history(part regclass, today date)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  allowed constant bigint := (_budget_left('history')).bytes;
+  address tid;
+  size bigint;
+  taken tid[] := array[]::tid[];
+  bytes bigint := 0::bigint;
+  days bigint;
+begin
+  for address, size in execute format($sql$
+    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
+      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
+      + coalesce(pg_column_size(last_error), 0)
+    from %s
+    where (keep_until at time zone 'UTC')::date < $1
+    order by (keep_until at time zone 'UTC')::date
+    limit 100000$sql$, part) using today
+  loop
+    exit when bytes >= allowed;
+    taken := taken || address;
+    bytes := bytes + size;
+  end loop;
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < 100000 then bytes else allowed end);
+  execute format($sql$
+    with deleted as (
+      delete from %s
+      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
+      returning keep_until
+    )
+    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
+  into days using today, taken;
+  return days;
+end
+$$;
+
+create or replace function _park_group_backlog(target queue, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  min_per_group constant integer := 100;
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- The groups share the budget, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_left() / cardinality(keys), min_per_group))::integer;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_left() = 0;
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    excess := '{}';
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
+create or replace function _empty_legacy_tables()
+returns setof regclass
+language sql
+volatile
+set search_path from current
+as $$
+  select i.inhrelid::regclass
+  from pg_inherits i
+  where i.inhparent = 'done_job_legacy'::regclass
+    and pg_relation_size(i.inhrelid) = 0
+    and not _is_subscriber()
+$$;
+
+create or replace function _evaluate_deps(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  free bigint;
+  early bigint;
+  dependent record;
+  within_budget constant bigint[] := ids[1:least(_writes_left(), cardinality(ids))::integer];
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (within_budget) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  -- A cancelled job can have many dependents of its own, so the budget is tested after each.
+  for dependent in select j.id, j.on_dead from job j where j.id = any (locked) order by j.id loop
+    continue when _failed_dependency(dependent.id, dependent.on_dead) is null;
+    perform _apply_on_dead(array[dependent.id]);
+    exit when _writes_left() = 0;
+  end loop;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at <> 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free + early;
+end
+$$;
+
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
+      ) x
+      where x.unevaluated
+      limit _writes_left());
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  max_reach constant integer := 1000;
+  clock timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+  unparked boolean := false;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  perform _reserve_writes(n);
+  loop
+    -- The jobs are in the order of a claim, because the budget may cover only the first.
+    select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
+      count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    if candidates is not null then
+      ready := ready + _evaluate_deps(candidates);
+    end if;
+    exit when ready >= n or _writes_left() = 0;
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
+    else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      perform _reserve_writes(n);
+      clock := _now();
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since - interval '5 minutes'
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
+$$;
+
+create or replace function _earlier_version(
+  application text,
+  queues text[],
+  names text[],
+  out digest bytea,
+  out schedules text[]
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+begin
+  with recursive lists as (
+    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
+      d.replaced_at is null as in_force
+    from schedule_declaration d
+    where d.application = application collate "C"
+      and coalesce(d.queues && queues collate "C", true)
+  ),
+  earlier as (
+    select l.digest, l.schedules
+    from lists l
+    where l.in_force and l.schedules && names collate "C"
+    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
+      cardinality(l.schedules), l.digest
+    limit 1
+  ),
+  related (name) as (
+    select unnest(names collate "C" || (select e.schedules from earlier e))
+    union
+    select unnest(l.schedules)
+    from related r
+    join lists l on not l.in_force and r.name = any (l.schedules)
+  )
+  select (select e.digest from earlier e), array(
+    select unnest(e.schedules) from earlier e
+    union
+    select o.schedule
+    from related r
+    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
+    except
+    select unnest(l.schedules)
+    from lists l
+    where l.in_force and l.digest not in (select e.digest from earlier e))
+  into digest, schedules;
+end
+$$;
+
+create or replace function _enforce_group_limits(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+  share integer;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _writes_left() > 0 then
+      share := greatest(1000 / cardinality(held), 20);
+    else
+      -- A group that started no job is still in its lane, where the next claim finds it. The others
+      -- need a postponed job now.
+      continue when limits_moved_jobs and (key = any (started)) is not true;
+      share := 1;
+    end if;
+    if _hold_group(target, key, share) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
+end
+$$;
+
+create or replace function _has_given_retry_limit(version bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
+end
+$$;
+
+create or replace function _limits_lock_key_0003(queue_id bigint)
+returns bigint
+language sql
+stable
+return _group_lock_key(queue_id, '');
+
+create or replace function _scan_in_order(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- A claim that may park no more jobs reads past them, which costs a tenth as much.
+  lookahead constant integer := case when round > 1 and _writes_left() = 0 then 10000 else 5000 end;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
+  clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
+
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function _warn_of_capped_delay(
+  target queue,
+  retry_delay interval,
+  retry_max_delay interval
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
+  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
+begin
+  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
+    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
+      using errcode = '01JQ1',
+        detail = format('queue "%s"', target.name),
+        hint = 'Raise retry_max_delay, or lower retry_delay.';
+  end if;
+end
+$$;
+
+create or replace function _waiting_parent_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
+    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
+      c.id, c.parent_id),
+    'Give children another group, or use wait_for_children. To let them run now, signal the '
+    'parent, or raise the limit with set_group_limits.'
+  from queue q
+  cross join lateral (
+    select child.id, child.parent_id
+    from (
+      select j.id, j.group_key, j.linked, j.run_at from job j
+      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
+      limit 1000
+    ) p
+    cross join lateral (
+      select l.on_id from link l
+      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
+      limit 100
+    ) l
+    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
+    cross join lateral (select (x.j).*) child
+    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
+      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
+        and e.blocking_job_id = p.id and _is_in_wait(p.id))
+    limit 1
+  ) c
+  where q.current
+  order by q.name;
+end
+$$;
+
+create or replace function _choose_for_round(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  perform _reserve_writes(n);
+
+  for round in 1..max_rounds loop
+    -- Once the write budget is spent, one more round scans further instead of parking. The next
+    -- claim continues. Round robin needs no budget, because it passes a backlog.
+    is_last_round := round > 1 and _writes_left() = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_left() > 0
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+create or replace function _claim_jobs(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  elsif target.has_groups or together then
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _claim_jobs.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+create or replace function _claim_listed_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+  exception when sqlstate 'JQ001' then
+    -- _claim_jobs raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+create or replace function _claim_within_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_in_rounds(
+      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _deferred_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+create or replace function _expired_legacy_tables(before_day date)
+returns regclass[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select c.oid::regclass
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+create or replace function _lock_jobs_to_recover(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with candidates as (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at
+    from job j
+    where j.lane_id = _lock_jobs_to_recover.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    -- A job behind a longer run of expired jobs waits until that run shrinks.
+    limit n::bigint + _max_expired_run()
+  ), below_head as (
+    select locked.*
+    from candidates seen
+    cross join lateral (
+      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+      from job j
+      where j.id = seen.id
+        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+        and j.run_at = seen.run_at
+        and (j.lease_until is null or j.lease_until <= clock)
+      for update of j skip locked
+    ) locked
+    -- Jobs past expires_at are left to _dead_letter_expired.
+    where seen.expires_at is null or seen.expires_at > clock
+    limit n
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as materialized (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed)
+  into retryable, exhausted, late
+  from classified c;
+end
+$$;
+
+create or replace function _option_keys()
+returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '0002', '{jobs}', false),
+      ('child_results', 'jsonb', '0002', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
+      ('dedup_offset', 'interval', '0002', '{jobs}', false),
+      ('external_id', 'text', '0002', '{jobs}', false),
+      ('group_order', 'text', '0002', '{queues}', false),
+      ('group_rate_interval', 'interval', '0003', '{queues}', false),
+      ('group_rate_limit', 'integer', '0003', '{queues}', false),
+      ('items', 'jsonb', '0002', '{batches}', false),
+      ('keep_dead', 'interval', '0003', '{jobs}', true),
+      ('keep_done', 'interval', '0002', '{jobs}', true),
+      ('last_error', 'text', '0002', '{jobs}', false),
+      ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
+      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '0005', '{jobs}', false),
+      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
+      ('suspended', 'boolean', '0002', '{jobs}', false)
+  ) v (name, type, release, applies_to, in_follow_up)
+$$;
+
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if not _is_worker_label(worker) then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- Only groups and dependencies need the write budget. A call that claims from several queues has
+  -- _locks_left, and has opened one budget for all.
+  if must_read_lanes then
+    perform _open_write_budget() where _locks_left() is null;
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
+    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_lane_heads(id, greatest(n, 0));
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+create or replace function _record_declaration(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  earlier_digest bytea,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    and case
+      -- The name of an application may differ between two versions of its code, so a list under
+      -- any name is replaced if one of its schedules has changed.
+      when d.schedules && changed collate "C" then true
+      when not _is_same_application(list, d.application, d.queues) then false
+      -- The lists of other services with this name stay in force. An empty list has no schedule by
+      -- which to recognize its service, so any list with schedules replaces it.
+      when name_is_shared
+        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
+      else true
+    end;
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+create or replace function _record_failed_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out exhausted_ids bigint[],
+  out exhausted_errors text[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into failed, failed_errors, exhausted_ids, exhausted_errors
+  from (
+    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+end
+$$;
+
+create or replace function _record_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return _set_next_maintenance(queue_id, 0);
+
+create or replace function _schedules_to_declare(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean,
+  own_schedules text[]
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned'
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+create or replace function _warn_of_months(what text, period interval, remedy text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if date_trunc('month', period) <> interval '0' then
+    raise warning '% does not follow the calendar', what
+      using errcode = '01JQ1',
+        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
+          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
+        hint = remedy;
+  end if;
+end
+$$;
+
+create or replace function _confirm_pruning(
+  list schedule_declaration,
+  name_is_shared boolean,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  update schedule_owner o set changed_at = clock
+  where o.state = 'pruned' and o.changed_at < clock
+    and _is_same_application(list, o.application, o.queues)
+    and not exists (select from schedule s where s.name = o.schedule)
+    and exists (
+      select from schedule_declaration d
+      where d.application = o.application and o.schedule = any (d.schedules)
+        -- Once no refusal is possible or outstanding, the time stays, so that the row expires.
+        and (d.replaced_at > clock - _rollout_period() or d.refused_at > o.changed_at)
+        -- Under a shared name, a list without a common schedule belongs to another service.
+        and (not name_is_shared or d.schedules && list.schedules));
+end
+$$;
+
+create or replace function _missing_schedules(clock timestamptz)
+returns table (name text, application text, refused_at timestamptz)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- A worker sends its first report within this time after its declaration.
+  report_delay constant interval := interval '10 seconds';
+begin
+  return query
+  select o.schedule, o.application, max(d.refused_at)
+  from schedule_owner o
+  join schedule_declaration d on d.application = o.application and o.schedule = any (d.schedules)
+  -- A named application passes no queues, so its remaining schedules supply them.
+  cross join lateral (
+    select coalesce(d.queues, array_agg(s.queue)) from schedule s where s.name = any (d.schedules)
+  ) known (queues)
+  where o.state = 'pruned'
+    and not exists (select from schedule s where s.name = o.schedule)
+    -- Until then, the rollout may still replace the refused worker.
+    and d.replaced_at <= clock - _rollout_period()
+    -- changed_at is the time at which a worker last applied the new list.
+    and d.refused_at > o.changed_at
+    and (
+      -- Of the workers that started since the rollout began, only later ones are still running.
+      select min(w.first_seen_at) > least(o.changed_at + report_delay, d.refused_at)
+        -- A worker that started after the refusals has the new list, or it would have restored
+        -- the schedule. Before release 0009, its declaration did not advance changed_at.
+        and min(w.first_seen_at) <= d.replaced_at + _rollout_period() + report_delay
+      from workers w
+      where w.state in ('live', 'stalled') and w.first_seen_at >= d.replaced_at
+        and (known.queues is null
+          or exists (select from unnest(known.queues) q where _serves_queue(w.queues, q))))
+  group by o.schedule, o.application;
+end
+$$;
+
+create or replace function _set_write_limit(writes bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('write_limit'), writes::text, true);
+
+create or replace function _open_write_budget()
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + 2000);
+
+create or replace function _pause_sweeps(queue_id bigint, took interval)
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweep_pause') || '_' || queue_id::text,
+  extract(epoch from _now() + least(4 * took, '1 second'))::text, false);
+
+create or replace function _ready_jobs_go_first(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_examined constant integer := 1000;
+  clock constant timestamptz := _now();
+begin
+  -- An end that is more than a second ahead means that the clock was set back.
+  if _sweep_pause_end(queue_id) - extract(epoch from clock) not between 0.001 and 1 then
+    return false;
+  end if;
+  -- No claim takes the jobs of a paused queue.
+  if exists (select from queue q where q.id = queue_id and q.current and q.paused) then
+    return false;
+  end if;
+  return exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.expires_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit max_examined
+    ) due
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and (due.expires_at is null or due.expires_at > clock));
+end
+$$;
+
+create or replace function _writes_left()
+returns bigint
+language sql
+volatile
+return greatest(0, coalesce(
+  nullif(current_setting(_setting_name('write_limit'), true), '')::bigint - _job_writes(), 1000));
+
+create or replace function _reserve_writes(n integer)
+returns text
+language sql
+volatile
+return _set_write_limit(_job_writes() + greatest(_writes_left(), 2::bigint * n + 100));
+
+create or replace function _sweep_pause_end(queue_id bigint)
+returns numeric
+language sql
+stable
+return coalesce(nullif(
+  current_setting(_setting_name('sweep_pause') || '_' || queue_id::text, true), ''), '0')::numeric;
 
 comment on table queue is
   'Queues, one row per version of their settings. Written by create_queue, alter_queue, '
@@ -35829,7 +40543,7 @@ comment on table mark is
   'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
 
 comment on column mark.lane_id is
-  'Id of the lane, or the negated queue id for a dedup sweep cursor.';
+  'Id of the lane, or a negative id for the cursor of a sweep.';
 
 comment on column mark.seq is 'The highest value of a lane marks its current row.';
 
@@ -35954,7 +40668,7 @@ comment on sequence lost_ids is
   'The job id up to which unlogged jobs were lost. Written by _handle_failover.';
 
 comment on table throttle is
-  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+  'Usage of queue limits. A claim appends a row and deletes the previous one.';
 
 comment on column throttle.queue_id is 'Id of the queue.';
 
@@ -36366,7 +41080,8 @@ comment on column schedule.paused is 'Whether the schedule is paused; tick_at is
 
 comment on column schedule.tick_at is 'The first unprocessed tick.';
 
-comment on column schedule.due_at is 'When to process tick_at. A failure postpones it by a minute.';
+comment on column schedule.due_at is
+  'When to process tick_at. A failure postpones it by a minute, and dormancy to infinity.';
 
 comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
 
@@ -36801,8 +41516,6 @@ comment on function _copy_errors is 'Private: gives a new job the error history 
 
 comment on function _delete_done_job is 'Private: deletes a job''s history row, even an expired one. Returns whether it existed.';
 
-comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
-
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
@@ -36857,8 +41570,6 @@ comment on function _head_is_stalled is 'Private: returns whether an unclaimed j
 
 comment on function _move_group_cursor is 'Private: records the last group that round robin visited in a lane.';
 
-comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
-
 comment on function _park_group_jobs is 'Private: parks the due jobs of one group and returns whether there were any.';
 
 comment on function _rotate_groups is 'Private: locks and returns the next n runnable groups of a lane in round-robin order, other than those in `excluded`, and moves the lane''s cursor past them.';
@@ -36905,7 +41616,7 @@ comment on function _reserve_keys is 'Private: reserves the dedup keys of a batc
 
 comment on function _sweep_external_ids is 'Private: checks up to n external ids, deletes those whose job is no longer stored, and returns whether more may be due.';
 
-comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless the key has no window and its job is still live.';
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless its job is still live.';
 
 comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
 
@@ -36939,7 +41650,7 @@ comment on function _pending_link_flags is 'Private: returns the jobs that this 
 
 comment on function _record_link_outcome is 'Private: records the outcome of ended jobs in their links and unparks dependents. ids must ascend; results and errors parallel ids.';
 
-comment on function _requeue_parents is 'Private: reinserts acked jobs that have unfinished children, and returns the other jobs.';
+comment on function _requeue_parents is 'Private: reinserts acked jobs that have new children, and returns the other jobs.';
 
 comment on function _require_live_jobs is 'Private: checks that all the jobs are live and returns their ids in ascending order.';
 
@@ -36961,7 +41672,7 @@ comment on function _move_to_dead is 'Private: replaces jobs with dead letters o
 
 comment on function _release_keys_and_slots is 'Private: releases the dedup keys and group slots of deleted jobs, and notifies the idle consumers of queues with max_running.';
 
-comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+comment on function _retry_unparks is 'Private: retries up to n unparks of dependents and n of groups, as recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
 comment on function _apply_job_replacement is 'Private: makes the transaction''s deferred call for a job, if there is one.';
 
@@ -37010,13 +41721,22 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
   job if the old one can no longer run: it has expired and is not running, has lost the lease of its
   last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
-* `replace` overwrites that job. A running job is not replaced, nor is one that has children or
-  whose expired lease has not been swept. In those cases the new job is inserted and takes over the
-  key. The call warns if it deletes signals that the job has not received. A suspended job stays
-  suspended. Without `delay` or `run_at` the job keeps its run time, but a new priority makes it due
-  at once.
+* `replace` overwrites that job. Of its steps, waits and signals, only unreceived signals remain.
+  A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
+  due at once if it has failed or gets a new priority.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job is not replaced if it has a lease or children, or if its `dedup_for` window has ended. The new
+job is inserted as its successor: it takes over the key, and waits until its predecessor has ended
+in any way. A descendant of the predecessor does not wait. If the successor ends first, the key
+returns to the predecessor.
+
+If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids and
+unreceived signals to the successor, whose own signal of the same name takes precedence. A
+predecessor is also cancelled if its delay would postpone its successor. It is never cancelled if it
+has a parent, unfinished children or a job that names it in `depends_on`.
 
 A job can start about a second after the commit if workers run other jobs while its transaction is
 open. A child may depend on earlier siblings and on jobs of older trees.
@@ -37037,8 +41757,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
-    the call warns.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
+    a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.
@@ -37049,21 +41769,20 @@ Arguments:
     `replace` returns `existing` once the job has started. Null holds the key for the job's life.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them. If they all end before its ack, the job ends with a warning, so
-    prefer `wait_for_children`.
-  depends_on: Up to 1000 live jobs that must finish first. A dead letter counts as finished when it
-    is replayed, so naming one raises a warning.
+    then runs again after them. For several rounds of children, it must call `wait_for_children` or
+    `rerun_for_children`.
+  depends_on: Up to 1000 live jobs that must finish first. Done jobs that history still has are
+    ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
-    or `hold`. Null means `run` for children and `cancel` for dependencies.
+    or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
   headers: A JSON object of up to `max_payload` bytes.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
-    has cancelled. It is case-sensitive, and Python sends a UUID in lower case with hyphens. It also
-    names the job's dead letter, so export both queues together. A job that the call finds by its
-    dedup key gains the id.
+    stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
+    case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
+    letter. A job that the call finds by its dedup key gains the id.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -37075,8 +41794,8 @@ Options:
     `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
     and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
-    Unix epoch, a Thursday, plus `dedup_offset`. A month is 30 days. It cannot be combined with
-    `debounce`.
+    Unix epoch, a Thursday, plus `dedup_offset`. It cannot be combined with `debounce`, or with
+    months or years in `dedup_for`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
   suspended: If true, the job starts suspended.
   attempt: The number of attempts that the job has already used, from 0 to 1000000.
@@ -37113,22 +41832,22 @@ Arguments:
   delays: How long from now each job is due.
   run_ats: When each job is due, if it has no delay.
   headers: The headers of each job.
-  max_attempts: How many times each job may run.
-  visibility_timeout: The length of the leases.
-  expires_in: How long after its run time each job expires.
-  retry_backoff: `fixed`, `linear` or `exponential`.
-  retry_factor: The multiplier of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay.
-  retry_jitter: The range of a random factor for each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_keys: The group key of each job.
   dedup_keys: The dedup key of each job.
-  dedup_mode: `ignore`, `replace` or `debounce`.
-  dedup_for: How long the dedup keys are held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
-  parent_id: The parent of all the jobs.
-  depends_on: The jobs that must finish before any of these runs.
-  on_dead: `run`, `cancel` or `hold`.
+  dedup_mode: As in `enqueue`.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
+  parent_id: As in `enqueue`.
+  depends_on: As in `enqueue`.
+  on_dead: As in `enqueue`.
   options: The options of `enqueue` except `external_id`, and the key below.
 
 Options:
@@ -37179,6 +41898,12 @@ A parent runs after its children have ended, and reads their outcomes with `chil
 one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
 outcome of a node is `existing`, its descendants are skipped.
 
+If a child is a duplicate of a live job, the parent waits for that job as for a dependency, without
+its result. It gets the result of a done job. The call fails with JQ004 if the job is dead or
+cancelled, or waits for the parent, or if the root joins a tree that is older than the job's.
+
+If a child fails, its parent is cancelled, unless the parent has another `on_dead`.
+
 Arguments:
   tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
     objects. A child without a `queue` uses its parent's. Only the root may have a `parent_id`.
@@ -37220,7 +41945,7 @@ Above READ COMMITTED, the call fails if another session has renewed the lease si
 took its snapshot. Choose a `visibility_timeout` that needs no `heartbeat` during the transaction.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
     in history or has a parent.
@@ -37238,7 +41963,7 @@ Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
 Returns the outcome as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
     deletes the job without history, and null uses that setting.
@@ -37279,7 +42004,7 @@ the job has no children or has ended. The rows remain while the parent is dead, 
 `on_dead` has cancelled it.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -37294,7 +42019,8 @@ comment on function dead_letter is $comment$
 Fails a job permanently, regardless of its remaining attempts.
 
 The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
-`dead`, or `lost` or `gone` as in `ack`.
+`dead`, or `lost` or `gone` as in `ack`. A job that has a successor (see `enqueue`) is cancelled
+instead, and the function returns `cancelled`.
 
 A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
 `schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
@@ -37302,7 +42028,7 @@ A dead letter has priority 0 and the settings of the dead-letter queue. Its payl
 settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null means `failed`.
 
@@ -37339,7 +42065,7 @@ Renews a lease, and optionally records the job's progress.
 `lease_until` is null unless the lease was extended, and `observed_at` is the database time.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
     the job's visibility timeout. The lease ends at most `max_run_time` after the claim.
@@ -37377,10 +42103,11 @@ $comment$;
 comment on function release is $comment$
 Puts a job back in its queue without using an attempt.
 
-Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`.
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`. A job
+that has a successor (see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   delay: How long from now the job is due. Null means at once.
 
@@ -37417,7 +42144,7 @@ the ack, call this function, write, and then call `ack`. The lease can still exp
 so check its outcome.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer
@@ -37433,10 +42160,11 @@ comment on function retry is $comment$
 Schedules another attempt of a failed job.
 
 Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
-with the reason `max attempts exceeded`, and the function returns `dead`.
+with the reason `max attempts exceeded`, and the function returns `dead`. A job that has a successor
+(see `enqueue`) is cancelled instead, and the function returns `cancelled`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
     error.
@@ -37484,7 +42212,7 @@ comment on column queues.retry_factor is 'Growth factor of exponential backoff.'
 comment on column queues.retry_delay is 'Delay before the first retry.';
 
 comment on column queues.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 
@@ -37640,7 +42368,7 @@ comment on column schedules.dedup_key is 'Dedup key; ticks are skipped while a j
 
 comment on column schedules.paused is 'Whether the schedule is paused.';
 
-comment on column schedules.next_run_at is 'Next tick; null while paused.';
+comment on column schedules.next_run_at is 'Next tick; null while paused or dormant.';
 
 comment on column schedules.last_run_at is 'Latest tick that enqueued a job.';
 
@@ -37694,7 +42422,7 @@ comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
 comment on column jobs.retry_delay is 'Delay before the first retry.';
 
 comment on column jobs.retry_max_delay is
-  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
+  'Maximum retry delay before jitter. It does not shorten a given retry_delay.';
 
 comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
 
@@ -37952,8 +42680,7 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.
@@ -38004,10 +42731,14 @@ comment on function schedule is $comment$
 Creates or replaces a named schedule that enqueues a job at each tick.
 
 Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
-omitted arguments return to their defaults, and a pause is kept.
+omitted arguments return to their defaults, and a pause is kept, except that of `import_jobs`.
 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
+
+A schedule is *frequent* at a tick if the next tick is less than an hour later, and `misfire` is not
+`all`. That tick's job has at most 5 attempts, unless the schedule sets `max_attempts` or
+`retry_for`. If the queue keeps dead jobs forever, the job's `keep_dead` defaults to 14 days.
 
 Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
 whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
@@ -38016,8 +42747,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
-    (365.25 days) cause a warning.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. It cannot have months or years;
+    use `cron` for those. A call that repeats the stored interval in months only warns.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
@@ -38027,14 +42758,14 @@ Arguments:
   overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
     `allow`.
   priority: -32768 to 32767. Higher runs first. Null means 0.
-  max_attempts: The maximum number of attempts, including the first.
-  visibility_timeout: The duration of a lease.
-  expires_in: How long after its run time an unfinished job expires.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
+  max_attempts: As in `enqueue`.
+  visibility_timeout: As in `enqueue`.
+  expires_in: As in `enqueue`.
+  retry_backoff: As in `enqueue`.
+  retry_factor: As in `enqueue`.
+  retry_delay: As in `enqueue`.
+  retry_max_delay: As in `enqueue`.
+  retry_jitter: As in `enqueue`.
   group_key: The group of each job, 1 to 1000 bytes. Null means none.
   dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
   headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
@@ -38087,16 +42818,16 @@ Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
     `_ - : /`.
   payload: Any JSON value that fits the `max_payload` of every matching queue.
-  priority: From -32768 to 32767. Higher runs first.
-  delay: How long from now the jobs are due. It takes precedence over `run_at`.
-  run_at: When the jobs are due. Null or a past time means now.
+  priority: As in `enqueue`.
+  delay: As in `enqueue`.
+  run_at: As in `enqueue`.
   group_key: The group of the jobs. A queue with a policy ignores it.
   headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
   dedup_key: Identifies duplicates, separately in each queue.
   dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
     next two.
-  dedup_for: How long the dedup key is held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  dedup_for: As in `enqueue`.
+  dedup_max_wait: As in `enqueue`.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
   strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
   options: The options of `enqueue`.
@@ -38182,6 +42913,9 @@ Permanently deletes dead jobs.
 
 Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
 
+The jobs that `on_dead` has cancelled because of them are deleted too, unless another dead job or
+their `keep_done` keeps them.
+
 A role with `control` but not `admin` must pass `dead_ids`.
 
 Arguments:
@@ -38203,6 +42937,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
+
+The jobs that `on_dead` has cancelled because of these deaths are restored, also indirectly, and
+wait again. The call restores about 1,000, and maintenance restores the others. They have no rows in
+the result. The call warns of those that cannot return, for example because their dedup key is held.
 
 A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
 another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
@@ -38232,7 +42970,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
-tree stay if they are claimed or suspended, or if their queue cannot accept them.
+tree stay if they are claimed or suspended, or if their queue cannot accept them. The jobs that
+`on_dead` has cancelled are restored as in `redrive`.
 
 The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
 all of them, it warns that later ones may be left.
@@ -38314,30 +43053,30 @@ current settings.
 
 Arguments:
   queue: The name of the queue.
-  max_attempts: The maximum number of attempts of a job, including the first.
-  visibility_timeout: The duration of a lease.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
-  expires_in: How long after its run time an unfinished job expires.
-  keep_done: How long done and cancelled jobs are kept.
-  keep_dead: How long dead jobs are kept.
+  max_attempts: As in `create_queue`.
+  visibility_timeout: As in `create_queue`.
+  retry_backoff: As in `create_queue`.
+  retry_factor: As in `create_queue`.
+  retry_delay: As in `create_queue`.
+  retry_max_delay: As in `create_queue`.
+  retry_jitter: As in `create_queue`.
+  expires_in: As in `create_queue`.
+  keep_done: As in `create_queue`.
+  keep_dead: As in `create_queue`.
   dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
     to this queue.
-  policy: The limit on jobs per dedup key.
-  max_running: The maximum number of running jobs.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`.
-  rate_interval: The window of `rate_limit`.
-  group_limit: The maximum number of running jobs per group.
-  dead_group: What a dead job does to its group: `skip` or `block`.
-  notify: Whether idle consumers are notified of new jobs.
-  max_payload: The maximum size of a payload in bytes of JSON text.
-  reset: The names of settings to restore to their defaults, and of options to remove.
+  policy: As in `create_queue`.
+  max_running: As in `create_queue`.
+  rate_limit: As in `create_queue`.
+  rate_interval: As in `create_queue`.
+  group_limit: As in `create_queue`.
+  dead_group: As in `create_queue`.
+  notify: As in `create_queue`.
+  max_payload: As in `create_queue`.
+  reset: The names of settings and options to restore to their defaults.
     `retry_for` stands for `max_attempts` and the five retry settings.
-  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
-    option.
+  options: A JSON object with the options of `create_queue` to change. A JSON null restores an
+    option's default.
 
 Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -38352,12 +43091,14 @@ Cancels a job, even if it is running.
 Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
 nothing if the job has unfinished children and `cascade` is false.
 
+A new job can take the external id of the cancelled one, which then cannot be restored.
+
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
 channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue. Expiry, an
 ancestor's death and dropping or moving the queue also send the id.
 
 Arguments:
-  job_id: The job to cancel.
+  job_id: The id of the job.
   cascade: Whether to cancel its descendants too.
 
 Errors: 22023.
@@ -38393,19 +43134,20 @@ Arguments:
   queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
     with `pgq.`.
   max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
-    5.
+    25. With the default delays, a failing job is then retried for more than a day.
   visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
   retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. Null means 3 hours.
+    It does not shorten a `retry_delay` that was given for the queue or a job.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
-  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
-  keep_dead: How long dead jobs are kept. Null means 14 days.
+  keep_done: How long done and cancelled jobs are kept. 0 keeps none. Null means 2 days.
+  keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
+    expired is still deleted after 14 days, with the descendants that died with it.
   dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
   policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
     `exclusive`, as the view `queues` describes them. Null means `standard`.
@@ -38429,17 +43171,19 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
-  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
-    attempts left. 4 to 1000000. The default is no limit. It also applies to existing jobs. A
-    healthy job can crash three times beside a faulty one, and twice more for each further one.
-    An expiry in an outage counts, and one at `max_run_time` does not. Any other end of an attempt,
-    or a redrive, resets the count.
+  max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
+    left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
+    to those of an outbox. A crash is an expired lease, or the action `crash` of `settle_and_claim`.
+    `announce_stop` and `report_outage` exempt a lease. Any other end of an attempt, such as at
+    `max_run_time`, or a redrive, resets the count. A healthy job can crash three times beside a
+    faulty one, and twice more for each further one. A queue without a limit has no row for this
+    option in `queue_options`.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
+    applies with a warning.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -38457,7 +43201,7 @@ Returns `dead`, or `gone` if there is no such live job. Returns `running` and ch
 job is running. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to dead-letter.
+  job_id: The id of the job.
   error: The error to record. Null keeps the job's last error.
 
 Errors: 22023.
@@ -38476,7 +43220,7 @@ Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead
 nothing if the job is in that state.
 
 Arguments:
-  job_id: The job to delete.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38488,14 +43232,15 @@ $comment$;
 comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
-Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
-`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends, and
+the dead jobs can never be redriven. Its dead letters can be replayed into a new queue of the same
+name. A queue cannot be dropped while it is the `dead_letter_queue` of another.
 
 Arguments:
   queue: The name of the queue.
-  force: Whether to delete the live jobs, including running ones. If false, the queue must have
-    none.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have no
+    live or dead jobs, and none that a redrive would restore. No `on_failure` of a schedule or an
+    unfinished job may name it.
 
 Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
 
@@ -38510,7 +43255,7 @@ Suspends the children of a job that are not running.
 They stay suspended until `resume_children` or `resume`. Returns the number suspended.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38546,7 +43291,7 @@ A wait or sleep does not end: the job runs and waits again, which a notice repor
 lists the signals that end it.
 
 Arguments:
-  job_id: The scheduled job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38602,7 +43347,7 @@ Returns `reprioritized`, or the job's state if nothing changed: `running`, `read
 `waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   priority: The new priority, -32768 to 32767. Higher runs first.
 
 Errors: 22023.
@@ -38615,7 +43360,7 @@ $comment$;
 comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
-A job is kept there if it has `keep_done`, or if `on_dead` has cancelled it.
+A job is kept there for its `keep_done`, or longer if `on_dead` has cancelled it.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
 `restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
@@ -38623,16 +43368,18 @@ dependencies again. It is suspended while one of them is dead or cancelled, and 
 have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
 and does not wait for them.
 
+The jobs that `on_dead` has cancelled because of this one are restored too, as in `redrive`.
+
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again. To restore a
 tree, restore the parent, then its children, and then resume the parent.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
 external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
-and `gone` if it is not stored.
+and `gone` if it is not stored. A job that was cancelled for its successor is always a `duplicate`.
 
 Arguments:
-  job_id: The cancelled job.
+  job_id: The id of the job.
 
 Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
 
@@ -38649,7 +43396,7 @@ Returns `resumed`, or the job's state if it was not suspended: `ready`, `schedul
 `running` or `gone`.
 
 Arguments:
-  job_id: The suspended job.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38665,7 +43412,7 @@ Resumes the suspended children of a job, including those suspended individually.
 Returns the number resumed.
 
 Arguments:
-  job_id: The parent.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38699,7 +43446,7 @@ The job can still expire. Returns `suspended` (also if it already was), `running
 with an expired lease counts as running until it is swept.
 
 Arguments:
-  job_id: The job to suspend.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38816,23 +43563,10 @@ comment on function find_jobs is $comment$
 Returns a page of the rows of `all_jobs` that match a filter, in id order.
 
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
-
-- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
-- `state`: One state or an array of states, including the substates of `count_substates`.
-- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
-- `ids`: An array of at most 1,000 job ids.
-- `task`: The header of that name, or a dead letter's original one.
-- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
-- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
-  at the top level or nested. Digits match a number or a string.
-- `any_argument`: Such a value under any name.
-- `error_has`: A substring of the last error, or of a dead letter's original error.
-- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
-  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
-  selects retrying jobs, as `count_retrying_by_error` returns it.
-- `older_than`, `newer_than`: An interval since the job was enqueued.
-- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
-  letter, it counts from the death of its job.
+"Filters" in the manual describes the keys: `queue`, `state`, `task`, `needs_task`, `arguments`,
+`any_argument`, `payload_has`, `headers_has`, `error_has`, `error_pattern`, `reason`, `ids`,
+`parent_id`, `external_id`, `dedup_key`, `group_key`, `worker`, `older_than`, `newer_than` and
+`ended_within`.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
@@ -38855,7 +43589,7 @@ Returns the external ids of a stored job, sorted.
 A job has several if calls with different external ids shared its dedup key.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38873,7 +43607,7 @@ Returns no row if the job is no longer stored. The job's options include the que
 options are not kept for done jobs.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38885,8 +43619,8 @@ $comment$;
 comment on function get_job_by_external_id is $comment$
 Returns the live, dead or done job that has an external id, as `get_job` does.
 
-If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
-job.
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the job
+that has returned.
 
 Arguments:
   queue: The queue into which the job was enqueued.
@@ -38907,7 +43641,7 @@ If the job failed and went to a dead-letter queue, returns those of its dead let
 that replayed the dead letter.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38925,14 +43659,14 @@ Returns whether and how a job has ended, or no row if it is not stored.
 `letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
 job that failed and that job's error.
 
-`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+`kept` is false for a live job whose `keep_done` is 0, which discards its result, and for a done
 job that was acked without a result.
 
 An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
 through a redrive, an export and an import. Its children do not inherit it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -38964,9 +43698,11 @@ $comment$;
 comment on function min_client_version is $comment$
 Returns the oldest version of the Python package whose calls this schema supports.
 
+That is the package of the previous release, which keeps running during a rollout or a rollback.
+
 Example:
   select pgq_sql.min_client_version();
-  -- 0.1.0
+  -- 0.12.0
 $comment$;
 
 comment on function queue_stats is $comment$
@@ -38993,7 +43729,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0012
+  -- 0013
 $comment$;
 
 comment on function shard_number is $comment$
@@ -39177,12 +43913,18 @@ Applies an action to the next batch of the jobs that match a filter.
 Returns one row per job, in id order, including other members of a tree that is cancelled or
 redriven. The outcome is `skipped` if the job stopped matching before it was locked.
 
+`redrive` and `replay` also restore the jobs that `on_dead` has cancelled, as the function `redrive`
+does. Those get the outcome `restored`, even if they are held for another failed job. The result
+lists about 1,000 of them, and omits those that are left to maintenance.
+
+`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
+jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
 can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
-`pgq` and the Python client divide the search among short statements themselves.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
@@ -39192,17 +43934,15 @@ cursor that selects one id.
 
 Arguments:
   action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
-    `reconfigure`, or `replay` for dead letters.
+    `restore`, `reconfigure`, or `replay` for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
     selects the ids above AFTER and up to LAST.
   n: How many matching jobs to select, at least 1.
   dry_run: Whether to return the rows without locking or changing any job.
-  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
-    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
-    1,000 of them. Other actions require false.
+  cascade: Whether `cancel` includes descendants that do not match. `redrive` and `replay` ignore
+    it, and other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 
@@ -39250,7 +43990,7 @@ dependent jobs to find the first job of a group.
 reason ends. Either can be null.
 
 Arguments:
-  job_id: The job to explain.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -39267,7 +44007,7 @@ In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says,
 A link is kept until its `job_id` is done or removed, or a call cancels it.
 
 Arguments:
-  job_id: The job to start from.
+  job_id: The id of the job.
   n: The maximum number of links, 1 to 1000.
 
 Errors: 22023.
@@ -39280,9 +44020,7 @@ $comment$;
 
 comment on function _apply_storage is 'Private: makes each table and sequence logged or unlogged, as _storage_classes requires.';
 
-comment on function _drop_legacy_tables is 'Private: drops the empty history tables of release 0001.';
-
-comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
+comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor. It also completes the schema''s comment.';
 
@@ -39365,16 +44103,18 @@ comment on function _record_fields is 'Private: returns the known and the requir
 comment on function _to_record is 'Private: converts a row to an export record, without null columns and JSON columns.';
 
 comment on function export_jobs is $comment$
-Returns the settings and the live, dead and done jobs of queues, as lines of JSON for `import_jobs`.
+Returns queues with their jobs, schedules and subscriptions, as lines of JSON for `import_jobs`.
 
-All lines come from one snapshot. Schedules and subscriptions are not exported, and the last line
-counts them.
+All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
+letters of the named queues is exported too. The other dead-letter queues, and the queues that an
+`on_failure` names, are exported without their jobs.
 
 Arguments:
   queues: The names of the queues. Null exports all queues.
   options: Reserved. Any key raises JQ005.
 
-Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported.
+Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported, or
+if a queue that holds the dead letters also has other jobs and is not named.
 
 Example:
   select * from pgq_sql.export_jobs(queues => array['emails']);
@@ -39386,18 +44126,22 @@ Imports the lines of `export_jobs`.
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
 
+Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
+unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
+call names the latter in a warning. An existing schedule is not changed.
+
 In an existing queue, ready jobs follow the backlog, but groups are ordered by the original run
 times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
 settings wait from the last line until the commit.
 
-A dead, done or claimed job is skipped if its queue has one with the same id, `enqueued_at`,
-settings, payload and headers, or if its external id names its dead letter. A live job that has been
-cancelled since the export is not skipped. Nor is a live or dead job whose tree or dependencies
-include an imported job, but its copy has no external id or dedup key.
+A job is identified by its id in the export, `enqueued_at`, payload and headers. It is skipped if an
+earlier import has added it to the queue, unless `purge_queue` has deleted that copy. It is also
+skipped if the queue still has the original, unless that has been cancelled since the export, or if
+its external id names its dead letter. A live or dead job whose tree or dependencies include an
+imported job is never skipped, but its copy has no external id or dedup key.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
-`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
-warns if the exported queues had schedules or subscriptions, which an export omits.
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
 
 Arguments:
   lines: The next lines of the export, in order. They can be divided among any number of calls in
@@ -39405,7 +44149,8 @@ Arguments:
   options: Reserved. Any key raises JQ005.
 
 Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
-in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+in use, a queue has another policy, or a schedule exists for another queue; JQ005; 25001 above READ
+COMMITTED.
 
 Example:
   create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
@@ -39417,7 +44162,7 @@ comment on function _begin_sweep is 'Private: validates a call of sweep or sweep
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
 
-comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
 
 comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
 
@@ -39449,10 +44194,7 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
-functions and privileges of the installation. It also reports transactions that the owner of the
-schema cannot see. Later versions may add findings.
+See "Findings of doctor" in the manual for the checks. Later versions may add findings.
 
 If several sessions are waiting for the lock of `NOTIFY`, the call observes them for up to two
 seconds.
@@ -39494,15 +44236,14 @@ Returns a count for each of these tasks. Later versions may add tasks.
 * `history`: days of history past `keep_done` that were removed.
 
 If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
-that case, call the function again. A sweep also samples the backlogs for `queue_series`, and
-records its start for `reserve_sweep`.
+that case, call the function again. A sweep also moves the backlog of blocked groups out of the way
+of other jobs, samples the backlogs for `queue_series`, deletes the schedules that have been dormant
+for 30 days, and records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
-    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
-    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
-    continues with the others. The size of a task's rows in the whole call is limited to `n` times
-    64 KiB, but at least 2 MiB.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call.
+    From 1,000, each queue adds `n` rows until the call has handled about 100,000. The numbers of
+    queues and bytes are limited too, and the next call continues with the rest.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -39528,12 +44269,6 @@ $comment$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
 
-comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
-
-comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
-
-comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
-
 comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
 
 comment on function _interleave_groups is 'Private: returns the ctids of up to n jobs that may run next in the given groups: the first job of each group, then the second of each, and so on.';
@@ -39558,8 +44293,9 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. Each claim increases the job's `token` and `attempt`.
-Settle each job with its `job_id` and `token` before `lease_until`.
+select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
+`lease_until`.
 
 Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
 an empty claim, sleep only for the time that `claim_delay_ms` returns.
@@ -39664,7 +44400,8 @@ or pattern that the queue matches. An element that matches no queue has no row.
 The jobs of other open transactions do not count. `poll_queues_expecting_commits` allows for them.
 
 Arguments:
-  queues: Queue names, and patterns in which `*` stands for any characters.
+  queues: Queue names, and patterns in which `*` stands for any characters. A pattern does not
+    match the dead-letter queue of another queue that it matches.
 
 Errors: 22023.
 
@@ -39721,16 +44458,20 @@ position in `queues` as `ordinal`, and one of these outcomes:
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
-    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern that matches no queue is not an error.
+    is a pattern, as in `poll_queues`, whose queues are tried in random order. A missing queue
+    raises JQ001, which also rolls back the settlements. A pattern may match no queue.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release` or `dead_letter`. Null means `ack`.
+  actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
+    `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
+    `postpone` is a `release` that records its error, for a job that another worker may accept. Its
+    delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as
+    `dead_letter`. If the error starts with `unknown task `, it acts as `retry` after a day instead.
   results: The result of each ack.
-  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
-    `doctor` reports the job until its next claim.
+  errors: The error of each `retry`, `postpone` or `dead_letter`. If a `release` has the error
+    `unknown task`, `doctor` reports the job until its next claim.
   delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
     call appears to have settled the job, the outcome is the same as if this call had settled it.
@@ -39747,10 +44488,8 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
-    away while another transaction that has enqueued to the queue is open, unless the queue is
-    paused. The commit of that transaction may send no notification. The option has no effect
-    without `next_claim`.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` allows for open producers,
+    as in `poll_queues_expecting_commits`. The option has no effect without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
@@ -39895,8 +44634,6 @@ comment on function _forward_steps is 'Private: passes the steps, waits and sign
 
 comment on function _group_backlog is 'Private: returns when the waiting jobs of a group became due, for its first n jobs in each state. Running, scheduled and suspended jobs do not count.';
 
-comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
-
 comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
 
 comment on function _group_limits is 'Private: returns one row with the limits that apply to a group, and their usage at `clock`.';
@@ -39908,8 +44645,6 @@ comment on function _has_group_limits is 'Private: returns one row, which is tru
 comment on function _has_parked_jobs is 'Private: returns one row, which is true if jobs of a group are parked for a slot.';
 
 comment on function _has_queued_jobs is 'Private: returns whether a group has a due job that is neither parked nor a holder.';
-
-comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
 
 comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
 
@@ -39997,7 +44732,7 @@ comment on function _pending_wait is 'Private: returns the wait that has neither
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
-comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue whose row of dead_purge is due, and returns their number.';
 
 comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
 
@@ -40037,7 +44772,7 @@ comment on function _require_group_key is 'Private: rejects a null, empty or ove
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
-comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
+comment on function _reset_steps is 'Private: deletes the steps, waits and received signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
 
 comment on function _resolve_key is 'Private: decides whether a job with a dedup key is new, a replacement or a duplicate. The outcome is that of enqueue: inserted, replaced or existing.';
 
@@ -40045,7 +44780,7 @@ comment on function _restore_queue_lanes is 'Private: adds each missing lane of 
 
 comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
 
-comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead are deleted.';
+comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead, or have expired, are deleted.';
 
 comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
@@ -40053,7 +44788,7 @@ comment on function _set_run_time is 'Private: gives a job without a lease a new
 
 comment on function _set_started is 'Private: returns the lowest token, from the given one, whose _has_started is `started`.';
 
-comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
+comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has or that an earlier import has added, and returns their number.';
 
 comment on function _slot_holders is 'Private: returns the ids of the jobs that hold a slot of a group.';
 
@@ -40139,28 +44874,31 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
   it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
-  hour ago. The call changes no schedule.
+  hour ago. The call changes no existing schedule. Without `prune`, it returns only listed ones.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
 
 Other payloads or headers do not make a replaced list new. If they vary at each start, an old worker
 can undo a change of only those values. A schedule that `schedule` created or last changed is never
 pruned.
 
-Replaced lists are remembered for 30 days. A Python worker without an application name uses
-`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+Replaced lists are remembered for 30 days. A named application cannot change a schedule that another
+one declares, unless it is dormant or the other passed `queues`. A worker also calls
+`report_schedules`, so that its schedules stop when they are removed.
 
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
-    unrelated services may also use. Two lists then belong to one application only if they have a
-    schedule name in common. An empty list prunes only if a single application uses that name.
+    unrelated services may also use. Such a name, or `django`, owns no schedules, so none is
+    `undeclared` or `pruned`.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
   queues: The queues of the application, or null. Applications with the same name are distinct if
     both pass `queues` and have none in common. The array must not be empty.
-  prune: Whether to delete the schedules that are no longer listed.
-  force: Whether to apply a list that was replaced less than an hour ago.
+  prune: Whether to delete the schedules that are no longer listed. One that workers have reported
+    must also be dormant.
+  force: Whether to apply a list that was replaced less than an hour ago, and to take over the
+    schedules of other applications.
 
-Errors: JQ001, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+Errors: JQ001, JQ004, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
 
 Example:
   select name, outcome
@@ -40176,7 +44914,7 @@ The longest duration, 9007199254740 ms, means forever. Returns null if the queue
 and for a job that is done or no longer stored.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -40214,7 +44952,7 @@ Also returns null if the time is unknown, as it is for a popped job and for an i
 dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -40295,7 +45033,7 @@ Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts a
 is swept.
 
 Arguments:
-  job_id: The job to change.
+  job_id: The id of the job.
   run_at: The new run time. A past time means now, and does not change a job that is already due.
   delay: The new run time as an interval from now, 0 to 9007199254740 ms.
 
@@ -40356,7 +45094,7 @@ Errors: JQ001, 22023.
 
 Example:
   select shortest, mean, longest from pgq_sql.retry_window('emails');
-  -- 00:00:06 | 00:00:07.5 | 00:00:09
+  -- 25:14:26.8 | 31:33:03.5 | 37:51:40.2
 $comment$;
 
 comment on function run_schedule is $comment$
@@ -40389,7 +45127,7 @@ A job has at most 1000 steps and waits, with 16 MiB in all. They are deleted wit
 history. Dead letters, exports and moves keep them.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
@@ -40492,9 +45230,10 @@ Example:
 $comment$;
 
 comment on function unlimited is $comment$
-Returns 1000000000, which stands for no limit on a group.
+Returns 1000000000, which stands for no limit.
 
-Pass it as `group_limit`, `group_rate_limit`, or the `rate_limit` of `set_group_limits`.
+Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
+`set_group_limits`.
 
 Example:
   select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
@@ -40509,18 +45248,20 @@ Returns a signal of a running job, or releases the job until the signal arrives.
 * `signalled`: `value` is the signal's value. Each signal ends one wait.
 * `timed out`: the deadline has passed.
 * `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
-  again at the signal or the deadline.
+  again at the signal or the deadline, unless it has a successor (see `enqueue`).
 * `lost` or `gone`, as in `ack`.
 
 After `signalled` or `timed out`, every later call with this name returns the same. A wait that has
 begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
 `wait_for_any`.
 
-A waiting job keeps its group's slot if the group has only one, so its children cannot start in that
-group. After `promote`, `redrive` or `restore_job`, it runs and waits again.
+A waiting job keeps its group's slot if the group has only one. It frees the slot, and joins the end
+of the group when it is due, if an unfinished descendant or a dependency of one is in that group, or
+if there are 10,000 such jobs in any groups. After `promote`, `redrive` or `restore_job`, it runs
+and waits again.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   timeout: How long from now the wait times out. Null means no deadline.
@@ -40558,7 +45299,7 @@ comment on table group_setting is 'Written by pause_group, resume_group and set_
 comment on table group_sweep is
   'Positions of sweeps among the groups of a queue. Written by _defer_group_unparks.';
 
-comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
+comment on table group_throttle is 'Usage of group rates. Written by claims.';
 
 comment on table job_retention is 'The option keep_dead, also of jobs that have just ended.';
 
@@ -40777,12 +45518,12 @@ comment on column schedule_declaration.schedules is 'Names of the schedules.';
 comment on column schedule_owner.application is 'Name of the application.';
 
 comment on column schedule_owner.changed_at is
-  'changed_at of the schedule as it was declared, or the time at which it was pruned. '
-  '_confirm_pruning advances that time during the rollout.';
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
 
 comment on column schedule_owner.digest is 'Hash of the declared definition.';
 
-comment on column schedule_owner.queues is 'Queues of the application; null if not given.';
+comment on column schedule_owner.queues is
+  'Queues of the application. If not given, null for a named one, and otherwise empty.';
 
 comment on column schedule_owner.schedule is 'Name of the schedule.';
 
@@ -40815,11 +45556,7 @@ comment on function _dead_member is 'Private: finds a dead member of a tree. sto
 
 comment on function _due_before_wait is 'Private: returns the run time that a job would have if its handler were not waiting.';
 
-comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
-
 comment on function _end_of_waits is 'Private: returns when the first of these open waits can end, or null if only a future signal can end one.';
-
-comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 comment on function _error_message is 'Private: returns the message of an error, or null if it has none.';
 
@@ -40838,8 +45575,6 @@ comment on function _flag_links_on_replica is 'Private: does the work of the tri
 comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';
 
 comment on function _group_size is 'Private: returns one row with the number of a group''s live jobs, up to n, and how many of those are running.';
-
-comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
 
 comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
 
@@ -40862,8 +45597,6 @@ comment on function _job_of_letter is 'Private: returns the id of the job that a
 comment on function _keep_links_for_replay is 'Private: links new dead letters to those of their jobs that have a parent, children, dependencies or dependents. old_ids parallels letter_ids.';
 
 comment on function _letter_payload is 'Private: returns the payload of the dead letter of a job.';
-
-comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
 
 comment on function _linked_parent is 'Private: returns the id of the job that has a link to this child, or null.';
 
@@ -40902,10 +45635,6 @@ comment on function _renew_budget is 'Private: gives tasks their rows again, but
 comment on function _retry_error is 'Private: returns the last error of a retrying job.';
 
 comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
-
-comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
-
-comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 comment on function _scan_substates is 'Private: returns the jobs of these queues that have a substate, at a bounded cost.';
 
@@ -40948,8 +45677,6 @@ comment on function _unwrap_dead_letter is 'Private: replaces a locked dead lett
 comment on function _wait is 'Private: begins or continues a wait. It returns the wait''s outcome, or releases the job until this wait or one of those in `beside` can end. If `beside` is null, the job keeps its lease.';
 
 comment on function _wake_postponed_jobs is 'Private: makes the jobs due that _hold_group has postponed beyond `after`. If `key` is null, it does so for all groups of the queue. Returns whether it found any.';
-
-comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
 
 comment on function _without_obstacles is 'Private: removes the members that cannot return from the trees of a redrive, unless the caller has selected them.';
 
@@ -41015,7 +45742,7 @@ the job is gone. Otherwise it is null or one of these:
 not live or has expired.
 
 Arguments:
-  job_id: The job to which the signal was sent.
+  job_id: The id of the job.
   name: The name of the signal, 1 to 200 bytes.
 
 Errors: 22023.
@@ -41122,7 +45849,7 @@ it in every attempt can retry for ever.
 Returns `restarted`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.
@@ -41171,7 +45898,7 @@ the wait. Of several stored signals the earliest wins, and the others stay avail
 A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
   signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
@@ -41199,8 +45926,7 @@ $comment$;
 comment on table death_count is 'Numbers of deaths by queue. Written by _count_deaths.';
 
 comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay of 5 minutes is not the default. Inserted by '
-  'create_queue, alter_queue and import_jobs.';
+  'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
 
 comment on table job_wait is 'Further properties of the waits in job_step.';
 
@@ -41365,7 +46091,7 @@ comment on function _running_jobs is 'Private: returns the running jobs among th
 
 comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
 
-comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold slots, and schedules that skip their ticks.';
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs, failing jobs that hold groups or slots, and schedules that skip their ticks.';
 
 comment on function _step_failure_value is 'Private: returns what a handler learns of a step''s final failure.';
 
@@ -41375,11 +46101,9 @@ comment on function _sweep_failure_hooks is 'Private: checks up to n rows of fai
 
 comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
 
-comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
-
 comment on function _warn_of_failed_dependency is 'Private: warns a producer that the existing job which it gets will not run.';
 
-comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a job that on_dead has cancelled. Returns null for any other job.';
+comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a cancelled job. Returns null for any other job.';
 
 comment on function begin_step is $comment$
 Records that a job begins a step or a wait after another step has failed for good.
@@ -41390,7 +46114,7 @@ Commit the call before the new step has any effect. A job without such a failure
 Returns `begun`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
 
 Errors: 22023.
@@ -41434,7 +46158,7 @@ Returns the number of the step's failed `attempts`, and an outcome:
 A step counts one failure for each claim, so the call is safe to repeat.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of the step, 1 to 200 bytes.
   max_attempts: How many times the step may fail. With 1, this failure is final.
@@ -41510,20 +46234,20 @@ Example:
 $comment$;
 
 comment on function rerun_for_children is $comment$
-Acks a run that has added children, so that the job runs again even if they have already ended.
+Decides whether a run that has polled its new children must be repeated.
 
-Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
-apart. New handlers should use `wait_for_children` instead.
+A job that adds children runs again after them. If they all end before its `ack`, it does so only
+once in a row, because a handler that polls them would never end. This call decides instead. If
+`seen` has all of the new children, it makes the next `ack` final. Otherwise it acks the job, which
+then runs again. New handlers should use `wait_for_children`.
 
-The Python worker calls it if a handler has read `job.children`, except for a batch. To avoid the
-second run, call `child_results` after the children have ended. Such a handler should add its
-children in `job.transaction()` or `batch.transaction()`, so that a failed run leaves none behind.
+The Python worker calls it, except for a batch, if a handler has read `job.children`, or has seen
+its new children end through `child_results`, `wait`, `get_result` or `get_job`.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
-as in `ack`.
+Returns `acked`, `none` if the job still needs its `ack`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   known: How many children had ended before the run, as the column `children` says.
   seen: The children whose end the run has seen itself.
@@ -41541,7 +46265,7 @@ Returns how long each kind of stall has lasted in each queue, for a metrics expo
 Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
 
 * `failing`: `failing jobs hold slots`. The longest time since such a job first failed.
-* `group`: `backlog behind group`. The time for which the first job has been due.
+* `group`: `backlog behind group` or `failing job holds group`. The longest time that they report.
 * `running`: `long-running job`. The longest time for which such a job has run.
 * `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
 * `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
@@ -41566,7 +46290,7 @@ The number is saved as a step, so every later call with this name returns the sa
 has added further children.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
 
@@ -41645,7 +46369,7 @@ comment on function _attempt_deadline is 'Private: records and returns the time 
 
 comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) gives each queue its own n rows.';
 
-comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token, and likewise a call of announce_stop, which keeps that count from rising.';
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
 
 comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
 
@@ -41655,8 +46379,6 @@ comment on function _check_other_job_options is 'Private: rejects unknown job op
 
 comment on function _check_schedule_runs is 'Private: rejects a schedule that has no further tick.';
 
-comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
-
 comment on function _claim_after_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _release_suspects released the others.';
 
 comment on function _claim_budget_bytes is 'Private: the bytes of jobs that each maintenance task may handle in a claim.';
@@ -41665,21 +46387,13 @@ comment on function _claim_budget_rows is 'Private: the rows that each maintenan
 
 comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
 
-comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
-
-comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
-
-comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
-
 comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
-
-comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
 comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
 
 comment on function _clear_progress is 'Private: undoes _record_progress.';
 
-comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
 
 comment on function _complete_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
 
@@ -41691,7 +46405,7 @@ comment on function _count_within_bytes is 'Private: returns how many of a queue
 
 comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
 
-comment on function _crash_findings is 'Private: returns doctor''s findings about jobs whose leases keep expiring.';
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs that keep crashing.';
 
 comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
 
@@ -41705,15 +46419,11 @@ comment on function _dedup_window is 'Private: returns the length of the window 
 
 comment on function _defer_replacement is 'Private: defers a repeated replacement until the commit and returns the job''s id, or returns null if the caller must replace the job now; see table replacement.';
 
-comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
-
 comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
 
 comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
 
 comment on function _expire_in_batches is 'Private: dead-letters expired jobs of any queue in batches of n, and returns their number. It runs at least one batch.';
-
-comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
 
 comment on function _expiry_overlap is 'Private: how far before _expiry_checked_at a search for expired jobs starts, to find the jobs of producers that were still open then.';
 
@@ -41767,7 +46477,7 @@ comment on function _is_read_committed is 'Private: returns whether the transact
 
 comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
 
-comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work.';
+comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a job that _cancel_superseded has cancelled for its successor.';
 
 comment on function _is_valid_batch is 'Private: returns whether job_ids and tokens are non-empty arrays that _check_settle_arrays accepts.';
 
@@ -41781,7 +46491,7 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
 
-comment on function _keeps_position is 'Private: returns whether a replacement keeps the run time of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
+comment on function _keeps_position is 'Private: returns whether a replacement keeps the position of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
 
 comment on function _kept_by_replacement is 'Private: returns the columns of a new job that depend on the job that it replaces: enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.';
 
@@ -41792,8 +46502,6 @@ comment on function _lane_sweep_is_due is 'Private: returns whether a claim shou
 comment on function _letter_options is 'Private: returns the options of the job that a dead letter describes, or null if the payload is not that of a dead letter.';
 
 comment on function _link_request is 'Private: gives new jobs the parent, dependencies and on_dead of their request.';
-
-comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
 comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
 
@@ -41827,23 +46535,15 @@ comment on function _new_declaration is 'Private: validates a list of schedules 
 
 comment on function _next_token is 'Private: returns the token of a job''s next lease.';
 
-comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
-
 comment on function _outbox_attempts is 'Private: returns the max_attempts of an outbox job, which in effect has no limit.';
-
-comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
 
 comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
 
 comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
 
-comment on function _record_crashes is 'Private: counts the expired leases of these jobs.';
+comment on function _record_crashes is 'Private: counts the current attempts of these jobs as crashes.';
 
 comment on function _record_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
-
-comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
-
-comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
 
 comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
 
@@ -41856,8 +46556,6 @@ comment on function _record_group_limit_sweep is 'Private: sets _group_limits_sw
 comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
 comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
-
-comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
 
 comment on function _registered_lanes is 'Private: returns the ids of the lanes for which this transaction is a producer, separated by commas. It returns null until the session first registers.';
 
@@ -41883,15 +46581,13 @@ comment on function _schedule_edited is 'Completes an UPDATE of the view schedul
 
 comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
 
-comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
-
 comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
 
 comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
 
 comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
 
-comment on function _set_deferred_link_flags is 'Private: sets the result of _deferred_link_flags for this transaction.';
+comment on function _set_deferred_link_flags is 'Private: sets the result of _pending_link_flags for this transaction.';
 
 comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
 
@@ -41923,7 +46619,7 @@ comment on function _start_follow_up is 'Private: enqueues the job that the opti
 
 comment on function _store_side_options is 'Private: stores the options keep_dead, max_run_time and on_failure of jobs that the caller has just inserted. _has_side_rows must be true for the jobs.';
 
-comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has been restored or has left history.';
 
 comment on function _suspect_threshold is 'Private: returns the highest max_held of the suspects that the worker may not hold, or null if the current claim has released no suspect.';
 
@@ -41959,8 +46655,6 @@ comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue 
 
 comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failure of `named_by` names a missing queue.';
 
-comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
-
 comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
 
 comment on function _without_causes is 'Private: removes the causes from the error pattern of a Python exception group.';
@@ -41968,7 +46662,7 @@ comment on function _without_causes is 'Private: removes the causes from the err
 comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
 
 comment on function crashing_jobs is $comment$
-Returns the live jobs whose leases have expired three or more times in a row.
+Returns the live jobs that have crashed three or more times in a row, as `max_crashes` counts.
 
 `crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
 queue, with the most crashes first. A job with three crashes may only have shared its workers with
@@ -41997,7 +46691,7 @@ or `unknown` if there is no record, as after an import or a move.
 Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
 
 Arguments:
-  job_id: The job to look up.
+  job_id: The id of the job.
 
 Errors: 22023.
 
@@ -42008,15 +46702,15 @@ Example:
   -- {"on_failure": {"queue": "emails"}}
 $comment$;
 
-comment on table crash_count is 'The number of leases of a job that expired in a row.';
+comment on table crash_count is 'The number of attempts of a job that crashed in a row.';
 
 comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
 
-comment on column crash_count.attempt is 'The attempt whose lease expired.';
+comment on column crash_count.attempt is 'The attempt that crashed.';
 
-comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
+comment on column crash_count.crashed_at is 'When the crash was recorded.';
 
-comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+comment on column crash_count.crashes is 'Number of crashes in a row, including this one.';
 
 comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
 
@@ -42072,7 +46766,7 @@ comment on function _is_held_back is 'Private: returns whether a new job must wa
 
 comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
 
-comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
+comment on function _is_stop_announced is 'Private: returns whether announce_stop or report_outage has exempted this lease.';
 
 comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
 
@@ -42094,7 +46788,7 @@ comment on function _reader_findings is 'Private: returns a finding of doctor fo
 
 comment on function _record_passed_producers is 'Private: records the open producers of a lane that registered between `since` and `until`. The caller has moved the head to `until` or beyond.';
 
-comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired after announce_stop, and passes the count of crashes and the state as a suspect on to their next attempts.';
+comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired in a stop or an outage, and passes the count of crashes and the state as a suspect on to the next attempts.';
 
 comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
 
@@ -42119,18 +46813,22 @@ comment on function _sweep_retry_states is 'Private: checks up to n rows of retr
 comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
 
 comment on function announce_stop is $comment$
-Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+Records that the consumer of these leases has begun to stop, so that a kill uses no attempt.
 
 Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
-later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
-attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
-consumer stops because it is unhealthy, since one of its jobs may be the cause.
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, the job is
+released, even on its last attempt or at its `max_run_time`. The expiry records no error, does not
+count towards `max_crashes`, and does not make the job a suspect.
+
+Do not call it if the consumer stops because it is unhealthy, since one of its jobs may be the
+cause. So that such a job still ends, an expiry uses an attempt if the job's previous 20 leases were
+announced too. In a queue with `max_running` or `rate_limit`, 10 leases can suffice.
 
 Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
 
 Arguments:
   job_ids: The jobs, as `claim` returned them.
-  tokens: The token of each job's lease. Both arrays must have the same length.
+  tokens: The token of each job's lease. All arrays must have the same length.
 
 Errors: 22023.
 
@@ -42187,7 +46885,7 @@ A redrive, a restore or a replacement deletes the values, and a dead letter does
 Returns `saved`, or `lost` or `gone` as in `ack`.
 
 Arguments:
-  job_id: The job, as `claim` returned it.
+  job_id: The id of the job.
   token: The token of the lease, as `claim` returned it.
   retries: The number of retries, including the one that follows this run.
   state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
@@ -42208,7 +46906,7 @@ comment on table passed_producer is
 comment on table retry_state is
   'Retries that use no attempt, including those of recently deleted jobs.';
 
-comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+comment on table stopping_lease is 'Leases that announce_stop or report_outage has exempted.';
 
 comment on column passed_producer.bucket is 'The time bucket in which the producers registered.';
 
@@ -42230,7 +46928,7 @@ comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks f
 
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 
-comment on column stopping_lease.token is 'The token of the lease.';
+comment on column stopping_lease.token is 'The token of the lease, negated for an outage.';
 
 comment on function _has_late_jobs is 'Private: returns whether a producer that has ended has left a job below a head of a queue.';
 
@@ -42238,11 +46936,7 @@ comment on function _step_findings is 'Private: returns doctor''s findings about
 
 comment on function _waits_without_deadline is 'Private: returns whether a job has its run time from a wait without a deadline.';
 
-comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
-
 comment on function _last_failed_run is 'Private: returns the times of a job''s last two failures, and for how long the last failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.';
-
-comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
 
 comment on function _slowly_failing_jobs is 'Private: returns the running and retrying jobs that keep failing after long attempts. run_time is that of the last failed attempt, and duration is the time since the first.';
 
@@ -42288,7 +46982,7 @@ Example:
   -- null
 $comment$;
 
-comment on table stopped_attempt is 'Attempts whose leases expired after announce_stop.';
+comment on table stopped_attempt is 'Attempts whose leases expired in a stop or an outage.';
 
 comment on column stopped_attempt.job_id is 'Id of the job, which may have ended since.';
 
@@ -42329,9 +47023,9 @@ comment on function _advice_lock_key is 'Private: returns the key of an advisory
 
 comment on function _advice_session_state is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
 
-comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write budget, and to that of its maintenance while it catches up.';
+comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
 
-comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases, or under the default retry settings.';
+comment on function _death_findings is 'Private: returns doctor''s findings about jobs that died of expired leases.';
 
 comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run_time'' if an attempt with this error ended with its lease, and otherwise null.';
 
@@ -42345,17 +47039,9 @@ comment on function _job_writes is 'Private: returns a counter that increases wi
 
 comment on function _lock_and_cancel_batch is 'Private: calls _cancel_batch, if possible in the subtransaction that has locked the jobs.';
 
-comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
-
-comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
-
 comment on function _rank_lock_key is 'Private: returns the key of the advisory lock that the polling consumer with this rank holds.';
 
-comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
-
 comment on function _release_advice_lock is 'Private: releases the lock that the session keeps for wait_advice, if any. Returns false if it cannot find out which one that is.';
-
-comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
 
 comment on function _sample_dead_by_error is 'Private: estimates the rows of count_matching_by_error from a sample of all dead jobs and dead letters. A null queue_name means all queues.';
 
@@ -42367,25 +47053,502 @@ comment on function _scale_sample is 'Private: turns the number of jobs on `page
 
 comment on function _search_jobs is 'Private: is _matching_jobs with two optional limits on the jobs that it reads.';
 
-comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
-
-comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
-
 comment on function _try_advice_lock is 'Private: replaces the lock that the session keeps for wait_advice with this one, unless another session holds it. Returns whether it took the lock.';
 
 comment on function _without_key is 'Private: removes a key from a filter that has not been checked, and so may be no object.';
 
+comment on function _await_predecessor is 'Private: parks a newly inserted job on its predecessor, if it has one.';
+
+comment on function _begin_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _run_claim needs to lease the jobs.';
+
+comment on function _begin_move is 'Private: makes _is_moving true until the transaction ends.';
+
+comment on function _cancel_if_queued is 'Private: applies _cancel_superseded to a job that has just gained a successor, if the job has no lease. It repeats this for the predecessor of each job that it cancels.';
+
+comment on function _cancel_superseded is 'Private: cancels those of the jobs that have a successor, and returns their ids in ascending order. Each job is in its queue, or its last attempt has ended without an ack.';
+
+comment on function _cancelled_for is 'Private: returns the jobs that on_dead has cancelled while they waited directly for one of the given jobs, in id order.';
+
+comment on function _cause_has_returned is 'Private: returns whether a child or dependency of a job that on_dead has cancelled was redriven or restored since.';
+
+comment on function _cause_kept_until is 'Private: returns until when the failures that cancel a job can be undone by a redrive, or null if none of them can.';
+
+comment on function _check_period is 'Private: rejects months and years in `every` or in an aligned dedup_for.';
+
+comment on function _check_schedule_owner is 'Private: rejects a definition that would replace the schedule of another named application.';
+
+comment on function _check_schedule_record is 'Private: validates the fields of a schedule in an export.';
+
+comment on function _check_stranded_work is 'Private: rejects the drop of a queue that has dead jobs or jobs that a death has cancelled, which could then never return, or that an on_failure names.';
+
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _run_claim_rounds should try to lease.';
+
+comment on function _claim_one_queue is 'Private: calls _run_claim. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _cost_of_review is 'Private: the rows that maintenance charges for each call of _review_cancelled_job.';
+
+comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+
+comment on function _crash_limit is 'Private: returns the max_crashes that applies to a job, or null if there is no limit.';
+
+comment on function _declaration_items is 'Private: returns the schedules of a list, and with a null definition those that its named application no longer lists.';
+
+comment on function _defer_reviews is 'Private: makes the maintenance of their queues call _review_cancelled_job for these jobs.';
+
+comment on function _delete_dormant_schedules is 'Private: deletes those of the named schedules that are dormant.';
+
+comment on function _delete_expired_history is 'Private: deletes up to n rows that expired before today from a history partition, and returns the number of days that they belonged to.';
+
+comment on function _died_of_expiry is 'Private: returns whether a dead job has expired, or has died with an ancestor that has.';
+
+comment on function _drop_queue is 'Private: drops a queue, and with force its live jobs. Returns the number of jobs deleted.';
+
+comment on function _evaluate_dependencies is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+comment on function _evaluate_next_in_groups is 'Private: evaluates the dependencies of the next jobs in each group.';
+
+comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+comment on function _exported_schedules is 'Private: returns the schedules of the given queues, with their options.';
+
+comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+
+comment on function _fatal_crash_error is 'Private: returns the error of a job that reaches max_crashes if its current attempt is a crash, and otherwise null.';
+
+comment on function _follow_up_queues is 'Private: returns the ids of the queues that the on_failure of an exported job, dead letter or schedule names.';
+
+comment on function _group_may_start is 'Private: returns whether a claim could lease a job of a group now.';
+
+comment on function _has_evidence_of_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
+comment on function _has_failed is 'Private: returns whether a job without a lease has failed since it got its payload.';
+
+comment on function _has_months is 'Private: returns whether an interval has months or years.';
+
+comment on function _has_succeeded is 'Private: returns whether history shows that a job was acked.';
+
+comment on function _has_successor is 'Private: returns whether another release of a schedule''s application has removed or replaced the schedule, and serves its queue.';
+
+comment on function _held_groups is 'Private: returns the groups of a queue whose jobs have waited for 15 minutes while failing jobs held all their slots. job_id is the one that began to fail last.';
+
+comment on function _import_pause_note is 'Private: returns the last_error of a schedule that an import has paused.';
+
+comment on function _import_schedule_records is 'Private: inserts the schedules of an import, paused so that none fires.';
+
+comment on function _is_frequent is 'Private: returns whether a schedule is frequent at a tick, so that the next job soon does the work of a failed one.';
+
+comment on function _is_key_held is 'Private: returns whether _resolve_key would find a job that holds a dedup key, for a caller that neither replaces it nor has a window. Returns false for a null key.';
+
+comment on function _is_moving is 'Private: returns whether the transaction is part of a move between shards.';
+
+comment on function _is_open_to_public is 'Private: returns whether PUBLIC may execute the queue''s functions, as after a restore without privileges.';
+
+comment on function _is_paused_by_import is 'Private: returns whether a schedule is paused only because it is an imported copy.';
+
+comment on function _is_predecessor_link is 'Private: returns whether a row of link leads from a successor to its predecessor.';
+
+comment on function _is_refunded is 'Private: returns whether the expiry of this lease uses no attempt, because of announce_stop.';
+
+comment on function _jobs_to_import is 'Private: returns the key in imported_job of each job of the running import.';
+
+comment on function _keep_unwanted is 'Private: returns how long a queue whose keep_dead is forever keeps a job that is not meant to run again, such as an expired one.';
+
+comment on function _keep_without_cause is 'Private: returns how long a queue keeps a job that on_dead has cancelled, if no redrive can restore that job.';
+
+comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
+
+comment on function _last_sweep_at is 'Private: returns when the last sweep was started or reserved, or null if none was.';
+
+comment on function _link_dependencies is 'Private: makes newly inserted jobs wait for jobs that _require_live_jobs has returned.';
+
+comment on function _link_predecessor is 'Private: links the job of a request to the live job whose dedup key it has taken.';
+
+comment on function _lock_named_predecessor is 'Private: locks the predecessor of a job that is being replaced, if the job has named it in depends_on.';
+
+comment on function _lock_recoverable_jobs is 'Private: locks the jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
+comment on function _maintenance_is_pausing is 'Private: returns whether this session puts off the unfinished maintenance of a queue, so that due jobs can run.';
+
+comment on function _mark_evaluated is 'Private: records that the run of a job has seen all its n children end, so that its ack is final.';
+
+comment on function _max_maintenance_pause is 'Private: the seconds for which claims may put off maintenance that has left work.';
+
+comment on function _max_refunded_stops is 'Private: returns how many stops in a row can interrupt a job without using attempts.';
+
+comment on function _member_jobs is 'Private: returns the ids under which these dead jobs and dead letters have their links.';
+
+comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
+comment on function _move_recovery_cursor is 'Private: records the position from which the next sweep of a lane searches for jobs to recover. With a null position, that sweep starts at the tail.';
+
+comment on function _new_write_limit is 'Private: returns the value of _job_writes at which a call that begins to claim now must stop parking, unparking, evaluating or cancelling the jobs in its way.';
+
+comment on function _park_backlogs is 'Private: parks the backlogs of blocked groups that hide other jobs in these queues, for sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.';
+
+comment on function _park_blocked_groups is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within write_limit, and returns whether it parked or unparked any job.';
+
+comment on function _parked_groups is 'Private: returns the groups of a queue in which jobs wait for a slot. since is when the first of these jobs was due.';
+
+comment on function _pass_to_predecessor is 'Private: passes the dedup key, or the successor, of a job that has ended before its predecessor to that predecessor, so that later requests still wait for it.';
+
+comment on function _postpone is 'Private: leaves each job to a worker of another release, and returns the outcomes in input order.';
+
+comment on function _predecessor_mark is 'Private: returns the link.result of the link from a successor to its predecessor.';
+
+comment on function _predecessor_of is 'Private: returns the live job with the same dedup key for which a job waits, or null.';
+
+comment on function _preview_dependents is 'Private: returns the outcomes that the jobs which on_dead has cancelled would have if the given jobs returned. It lists one batch.';
+
+comment on function _put_list_in_force is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+comment on function _queues_to_export is 'Private: returns the ids of the named queues and of those with their dead letters.';
+
+comment on function _recent_death_findings is 'Private: returns doctor''s findings about queues whose jobs are dying now.';
+
+comment on function _record_declarer is 'Private: makes a worker the last declarer of the schedules that have no live one.';
+
+comment on function _recovery_cursor_id is 'Private: returns the mark.lane_id of the row that stores where the search of _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.';
+
+comment on function _restart_period is 'Private: returns how long a schedule that becomes dormant keeps its ticks, in case its workers are only restarting.';
+
+comment on function _restore_batch is 'Private: restores those of the given cancelled jobs that still match a filter, and then the jobs that on_dead has cancelled because of them.';
+
+comment on function _restore_cancelled_job is 'Private: moves a cancelled job from history to its queue. Returns restored, suspended or duplicate.';
+
+comment on function _restore_dependents is 'Private: calls _review_dependents for a call whose result omits the dependents.';
+
+comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
+
+comment on function _review_cancelled_job is 'Private: restores a job that on_dead has cancelled if its failed children and dependencies have all returned, and ends its retention if no redrive can restore it.';
+
+comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_job for these jobs, and then for those that were cancelled because of a job that it has changed. It makes up to n calls, and defers the others.';
+
+comment on function _review_dependents is 'Private: restores or deletes the jobs that on_dead has cancelled because of jobs that the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.';
+
+comment on function _review_next_dependents is 'Private: reviews as many dependents of a deleted job as one maintenance task allows, beginning at first_id, and defers the others. Returns the number of links read.';
+
+comment on function _review_schedule is 'Private: decides whether a schedule is dormant, after its last declarer has stopped or become silent. With prune, it deletes a dormant schedule.';
+
+comment on function _review_within_budget is 'Private: calls _review_cancelled_jobs for maintenance.';
+
+comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
+
+comment on function _run_claim is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
+
+comment on function _scan_by_run_time is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+comment on function _scan_in_turn is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+comment on function _settle_crashes is 'Private: retries jobs that have killed a process of their worker, or dead-letters them at max_crashes. It returns the outcomes in input order.';
+
+comment on function _starts_with_blocked_groups is 'Private: returns whether a queue has 1,000 due jobs, and most of the first 1,000 belong to groups without a free slot.';
+
+comment on function _trim_unswept_history is 'Private: if no sweep has started for a day, deletes one batch of the history that expired before today (UTC). Returns whether more may be due.';
+
+comment on function _try_history_lock is 'Private: returns whether this transaction is the one that may remove expired history.';
+
+comment on function _undo_crash is 'Private: gives a job the state that it would have if its latest expired lease had been exempt when it was recovered. `crash` is the row that counts that lease.';
+
+comment on function _unreported_declarers is 'Private: returns the workers that may declare a schedule without reporting it, and have not stopped.';
+
+comment on function _until_cause_ends is 'Private: returns the keep_until of a cancelled job that stays as long as a dead job.';
+
+comment on function _use_existing_child is 'Private: handles a child of a tree whose external id or dedup key names another job. The parent depends on a live job, and gets the result of a done one. new_root_id is the root that the caller has inserted, or null if it has replaced one.';
+
+comment on function _waits_for_job is 'Private: returns whether a job is other_id, or cannot end before that job has ended.';
+
+comment on function _window_has_ended is 'Private: returns whether a dedup key has had a window that is no longer open.';
+
+comment on function _with_letter_queues is 'Private: returns the given queues and, recursively, every dead-letter queue that they have had.';
+
+comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
+
+comment on function _write_limit_for is 'Private: returns write_limit, raised if necessary so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+comment on function _writes_until is 'Private: returns how many more jobs the transaction may write until it reaches write_limit.';
+
+comment on function _yield_slot_to_children is 'Private: frees the group slot of a job in a wait if its children cannot end without that slot, and returns whether it did. The job joins its group again when it is due.';
+
+comment on function begin_action is $comment$
+Records the key of an operator's request, so that a repetition of the request changes nothing.
+
+Returns one row. If `is_first` is true, commit, apply the action and call `end_action`. Otherwise
+`outcome` is that of the first request, or null if that request has not ended.
+
+A key is kept for at least a day. Later actions then delete it.
+
+Arguments:
+  key: Identifies the request and its repetitions, in 1 to 200 bytes. It should not be guessable.
+
+Errors: 22023.
+
+Example:
+  select is_first, outcome from pgq_sql.begin_action('7f3a9c');
+  -- t | null
+$comment$;
+
+comment on function end_action is $comment$
+Stores the outcome that `begin_action` returns for the repetitions of a request.
+
+Returns false and changes nothing if the key is unknown or already has an outcome.
+
+Arguments:
+  key: The key that was passed to `begin_action`.
+  outcome: Any text. Null deletes the key, so that a request that has failed can be repeated.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_action('7f3a9c');
+  select pgq_sql.end_action('7f3a9c', '2 cancelled');
+  select outcome from pgq_sql.begin_action('7f3a9c');
+  -- 2 cancelled
+$comment$;
+
+comment on function preview_cancel is $comment$
+Returns what would become of live jobs and their dependents if the jobs were cancelled.
+
+Each given job that is live has the outcome `kept` if it could be restored during its `keep_done`,
+or else `deleted`. Up to 1,000 other jobs have the outcome `dependent`: `on_dead` would cancel them,
+because they wait for a given job, directly or through each other. The rows are in id order.
+
+Arguments:
+  job_ids: The jobs to cancel.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id from pgq_sql.preview_cancel(array[2]) where outcome = 'dependent';
+  -- 5
+$comment$;
+
+comment on function purge_history is $comment$
+Permanently deletes the done and cancelled jobs of a queue, with their results and errors.
+
+Returns the number deleted. Their external ids become free. Jobs that `on_dead` has cancelled stay,
+because they can return with the job that failed; `discard_done` deletes one of them.
+
+Arguments:
+  queue: The name of the queue. Dropped queues of that name are included.
+  n: The most jobs to delete, at least 0. Null means all. To avoid a long transaction, commit and
+    repeat the call until it returns less than `n`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_history('emails');
+  -- 1
+$comment$;
+
+comment on function report_outage is $comment$
+Records that these leases have expired in an outage of the database, so that they are no crashes.
+
+Call it after reconnecting, for the leases that you have lost because their renewals failed. Each
+still uses an attempt, but does not count towards `max_crashes` or make the job a suspect. The job
+may have been recovered or claimed again in the meantime.
+
+The function ignores valid leases and jobs that have ended. That includes a job which the recovery
+has dead-lettered, because it was one crash short of `max_crashes`. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.report_outage(job_ids => '{1}', tokens => '{1}');
+$comment$;
+
+comment on function report_schedules is $comment$
+Records which schedules a worker declares, so that the removed ones become dormant.
+
+Call it after `declare_schedules`, then at the interval `every`, and with `stopped => true` at exit.
+Returns false if `schedules` is null and the instance is unknown; call it again with the list.
+
+A declared schedule becomes dormant when no live worker declares it, although each queue of its last
+declarer has a live worker. A worker of those queues that calls only `report_worker` counts as
+declaring every schedule. A schedule that `schedule` was last called for never becomes dormant.
+
+A release may also remove a queue. A live worker of the same application on the schedule's own queue
+therefore suffices in two cases: a named application has removed the schedule, or that worker
+started later, shares the queue with the last declarer, and declares another schedule for it.
+
+A dormant schedule enqueues no jobs until it is declared again, and then skips its dormant ticks.
+So that a restart loses none, they count as missed ticks if it returns within 5 minutes, or within
+an hour if a worker that declares it was silent. That period is 10 seconds if its application has
+just added another schedule to the queue, and zero if a named application has removed it.
+
+Arguments:
+  instance: Identifies one run of the worker, as in `report_worker`.
+  queues: The queue names and patterns that the worker serves.
+  schedules: The worker's schedules, as in `declare_schedules`, even if they were refused. Null
+    keeps the list, the queues and the application of the previous call.
+  application: The name that the worker passes to `declare_schedules`, or null. The schedules of
+    that application which no worker has reported can then become dormant too.
+  prune: Whether to delete the dormant schedules whose last declarer served one of the queues. A
+    silent worker delays that by an hour.
+  stopped: True in the worker's last call.
+  every: The interval between calls, from 1 second to 1 hour. With null, the worker's schedules stay
+    declared until it reports its stop, and it makes no other schedule dormant.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_schedules(
+    'worker-1', array['emails'],
+    array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- t
+$comment$;
+
+comment on table declared_schedule is
+  'Dormancy of schedules. Written by declare_schedules and report_schedules.';
+
+comment on table imported_job is 'Jobs that imports have added. Written by _apply_import.';
+
+comment on table operator_action is 'Written and pruned by begin_action and end_action.';
+
+comment on table schedule_report is 'Written and pruned by report_schedules.';
+
+comment on column declared_schedule.changed_at is 'changed_at of the schedule as it was declared.';
+
+comment on column declared_schedule.declared_at is 'When declare_schedules last applied it.';
+
+comment on column declared_schedule.dormant_since is 'When it became dormant, or null.';
+
+comment on column declared_schedule.instance is 'The last worker that reported it, or null.';
+
+comment on column declared_schedule.queues is
+  'The queues that its last declarer served; null if they are unknown.';
+
+comment on column declared_schedule.restart_until is
+  'If it is declared again before this time, its dormant ticks count as missed ticks.';
+
+comment on column declared_schedule.schedule is 'Name of the schedule.';
+
+comment on column dormant_schedules.dormant_since is
+  'When the schedule became dormant. A sweep deletes it 30 days later.';
+
+comment on column dormant_schedules.name is 'Schedule name.';
+
+comment on column dormant_schedules.queue is 'Queue name.';
+
+comment on view dormant_schedules is
+  'The schedules that enqueue no jobs because workers no longer declare them.';
+
+comment on column imported_job.digest is 'Hash that distinguishes jobs with the same old_id.';
+
+comment on column imported_job.job_id is 'Id of the job here, or 0 if it was gone before a move.';
+
+comment on column imported_job.old_id is 'Id of the job in the export.';
+
+comment on column imported_job.queue_id is 'Id of the queue, or 0 for a job of a dropped queue.';
+
+comment on column operator_action.began_at is 'Time of the first request.';
+
+comment on column operator_action.key is 'Identifies a request and its repetitions.';
+
+comment on column operator_action.outcome is 'What end_action has stored, or null until then.';
+
+comment on column schedule_report.application is 'Name of the application, as in schedule_owner.';
+
+comment on column schedule_report.first_seen_at is 'Time of the first report.';
+
+comment on column schedule_report.instance is 'Identifies one run of a worker.';
+
+comment on column schedule_report.queues is 'Queue names and patterns that the worker serves.';
+
+comment on column schedule_report.schedules is 'The hash of each definition, by schedule name.';
+
+comment on column schedule_report.silent_at is
+  'When the worker stopped or will have missed three reports; infinity without regular reports.';
+
+comment on column schedule_report.stopped is 'Whether the last report was the final one.';
+
+comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
+
+comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n jobs per group, within the write budget, and returns whether it parked or unparked any job.';
+
+comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
+
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
+
+comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+
+comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
+comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
+
+comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+
+comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+
+comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+
+comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
+
+comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
+
+comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
+
+comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+
+comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
+comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
+comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
+comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
+
+comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+
+comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+
+comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
+
+comment on function _confirm_pruning is 'Private: records that an application has again applied a list without the schedules that it pruned. _missing_schedules then disregards the earlier refusals of these schedules.';
+
+comment on function _missing_schedules is 'Private: returns the pruned schedules that a rollback has not restored.';
+
+comment on function _open_write_budget is 'Private: opens the budget for the jobs that the claims of one call park, unpark, evaluate or cancel in order to reach ready jobs.';
+
+comment on function _pause_sweeps is 'Private: sets _sweep_pause_end after a sweep that took this long and has left work.';
+
+comment on function _ready_jobs_go_first is 'Private: returns whether a claim should leave the unfinished sweep of a queue for later, because the pause of _pause_sweeps lasts and the queue has a ready job.';
+
+comment on function _reserve_writes is 'Private: extends the write budget, if necessary, so that a claim can evaluate and lease n jobs, and pass a few others.';
+
+comment on function _set_write_limit is 'Private: sets the value of _job_writes at which the write budget is spent.';
+
+comment on function _sweep_pause_end is 'Private: returns the Unix time until which this session''s claims take the ready jobs of a queue instead of continuing its sweep, or 0.';
+
 comment on function _writes_left is 'Private: returns how many more jobs the current call may write; see _open_write_budget.';
-
-comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
-
-comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
-
-comment on function _advice_observations is 'Private: returns what the session''s earlier calls of wait_advice have observed.';
-
-comment on function _history_partitions is 'Private: returns the leaf partitions of done_job, each with its index of irregular jobs: whether it has a valid one, and the text that follows CREATE INDEX to build it.';
-
-comment on function _index_history is 'Private: builds the index of irregular jobs on a history partition that lacks it.';
 
 perform set_config('check_function_bodies', check_bodies, true);
 
@@ -42393,7 +47556,7 @@ do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0012');
+insert into alembic_version (version_num) values ('0013');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -42405,14 +47568,15 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0012' then
+elsif replace(installed, 'base', '0000') < '0013' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
       when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
         'the top of this file.'
-      else format('Run upgrade_from_%s.sql of the archive that make dist builds, or the script '
-        'that this command prints: pgq sql --no-transaction --from %s', installed, installed) end;
+      else format('Run upgrade_from_%s.sql and the files after it (see '
+        'docs/howto/migration-tools.md), or the script that this command prints: '
+        'pgq sql --no-transaction --from %1$s', installed) end;
 end if;
 
 -- Rejects a renamed schema whose functions the migration does not replace.
