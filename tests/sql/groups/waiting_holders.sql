@@ -1,4 +1,4 @@
--- A sweep parks the backlog of a busy group, and a waiting parent frees the slot that a child needs.
+-- A sweep parks the backlog of a busy group, and a waiting parent frees its slot for a child.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql

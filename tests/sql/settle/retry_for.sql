@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(13);
+select plan(15);
 
 select create_queue('day', options => '{"retry_for": "1 day", "max_backlog": 5}');
 select results_eq(
@@ -33,6 +33,15 @@ select is((select max_attempts from jobs where job_id = :id), 42,
 select retry(job_id, token) from claim('plain', 'w', 2);
 select ok(run_at - _now() between '0.8 s' and '1.2 s', 'its first retry is after about a second')
 from jobs where job_id = :id;
+
+select job_id as id from enqueue('plain', retry_backoff => 'fixed', retry_delay => '1 min',
+  retry_jitter => '[1,1]', options => '{"retry_for": "10 min"}') \gset
+select is((select max_attempts from jobs where job_id = :id), 11,
+  'the attempts of a job fit its own delays');
+select create_queue('linear', retry_backoff => 'linear', retry_delay => '1 min',
+  retry_max_delay => '3 min', retry_jitter => '[1,1]', options => '{"retry_for": "9 min"}');
+select is((select max_attempts from queues where queue = 'linear'), 5,
+  'linear delays of 1, 2, 3 and 3 minutes');
 
 select throws_ok($$ select publish('nobody', options => '{"retry_for": "soon"}') $$, '22023',
   'retry_for is not a valid interval: "soon"', 'the value is checked even if no job is inserted');
