@@ -562,8 +562,10 @@ end $$;
 -- A queue that chose it gets 100 years, which does. If the table below exists, the schema has been
 -- downgraded, and forever is more likely to be the default of this release.
 update queue q set keep_dead = interval '876600 hours'
-where q.current and q.keep_dead >= _longest_duration() and not _is_subscriber()
-  and to_regclass('imported_job') is null;
+where q.current and q.keep_dead >= _longest_duration() and to_regclass('imported_job') is null
+  -- In a renamed schema, _is_subscriber fails until the definitions have replaced it.
+  and not exists (
+    select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass));
 
 -- A downgrade keeps this table for running calls, so it may exist.
 create table if not exists imported_job (
