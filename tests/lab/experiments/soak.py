@@ -33,10 +33,10 @@ it rises by no more than this from the middle third of the run to the last:
 | Private memory of each permanent worker, and of the largest child | Maximum | 2 MB |
 | Median and 95th percentile of the time from enqueue to start | Lower quartile | 45% |
 
-A figure that grows steadily from zero rises by 50%. A run much shorter than half an hour fails,
-because the tables are still filling. The limit on memory applies to each process. A machine that
-loses a quarter of its speed raises the latencies by 33%, which their limit allows. Run nothing else
-on it.
+A figure that grows steadily from zero rises by 50%. Tables and indexes fill for about 15 minutes,
+which must fit in the first third of the run. The limit on memory applies to each process. A machine
+that loses a quarter of its speed raises the latencies by 33%, which their limit allows. Run nothing
+else on it.
 
 The workers run with glibc's `MALLOC_MMAP_THRESHOLD_` at 1 MB. Without it, a threaded worker grows
 in occasional steps of 2 MB: Python reallocates its table of interned strings, and glibc keeps the
