@@ -129,7 +129,11 @@ def test_one_setting(server, shared_database, by_default, name):
 
 @pytest.mark.parametrize("driver", DRIVERS)
 def test_all_settings_through_another_driver(server, shared_database, by_default, driver):
-    assert run(DRIVERS[driver], shared_database, server.accepted(SETTINGS)) == by_default
+    settings = dict(server.accepted(SETTINGS))
+    if "asyncpg" in driver:
+        # In any encoding but UTF8, asyncpg 0.32 frees a text argument before it sends it.
+        del settings["client_encoding"]
+    assert run(DRIVERS[driver], shared_database, settings) == by_default
 
 
 def test_the_clients_own_connections(database):
