@@ -9465,11 +9465,15 @@ begin
   ) w;
 
   if declarers.any_live then
-    perform _revive_schedule(s.name)
+    perform
     from declared_schedule d
     join schedule s on s.name = d.schedule
     where d.schedule = declared.schedule and d.dormant_since is not null
     for update skip locked;
+    -- In the select list above, the call would precede the locks, and could wait for them.
+    if found then
+      perform _revive_schedule(declared.schedule);
+    end if;
     return;
   end if;
 
