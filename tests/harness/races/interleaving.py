@@ -27,7 +27,7 @@ begin
     attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
     declared_schedule, schedule_report,
     crash_count, passed_producer, stopping_lease, stopped_attempt, retry_state,
-    discarded_job, imported_job, queue_option, queue_pause,
+    discarded_job, imported_job, operator_action, queue_option, queue_pause,
     queue}'::regclass[]
   loop
     execute format('delete from %s', relation);

@@ -10,6 +10,10 @@ QUEUE_ROWS = {
     "group_sweep": ("group_sweep", "1, 1, 'g'"),
     "watermark": ("mark", "_lane_id(1), default, now(), 0, now(), 0, now(), now(), false"),
     "key_cursor": ("mark", "_key_cursor_id(1), default, now(), 0, now(), 0, now(), now(), false"),
+    "recovery_cursor": (
+        "mark",
+        "_recovery_cursor_id(_lane_id(1)), default, now(), 0, now(), 0, now(), now(), false",
+    ),
     "queue_option": ("queue_option", "1, 'group_order', '\"fifo\"'"),
     "queue_pause": ("queue_pause", "1, now()"),
     "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
@@ -177,3 +181,18 @@ def test_sweep_skips_the_locked_external_id_of_a_discarded_job(stage):
     sweep, left = "count(*) > 0 from sweep()", "count(*) from job_external_id"
     stage.race(Race(given, lock_all("job_external_id"), sweep, True, [], then={left: 1}))
     assert stage.select(sweep, sweep, left) == 0
+
+
+def test_sweep_skips_a_locked_recovery_cursor(stage):
+    stage.select("enqueue('q')", "claim('q', 'w')", "_move_recovery_cursor(_lane_id(1), now(), 1)")
+    cursor = "mark where lane_id = _recovery_cursor_id(_lane_id(1))"
+    sweep, then = late("count(*) > 0 from sweep()"), {f"count(*) from {cursor}": 1}
+    stage.race(Race([], lock_all(cursor), sweep, True, [(1, "ready", 1, 1)], then=then))
+
+
+def test_an_action_skips_the_locked_key_of_an_old_one(stage):
+    stage.conn.execute("insert into operator_action values ('old', now() - interval '2 days')")
+    left = "count(*) from operator_action where key = 'old'"
+    begin = "is_first from begin_action('first')"
+    stage.race(Race([], lock_all("operator_action"), begin, True, [], then={left: 1}))
+    assert stage.select("is_first from begin_action('second')", left) == 0

@@ -155,14 +155,15 @@ def test_sweep_keeps_a_lease_renewed_after_its_snapshot(queue, connect):
 
 def test_sweep_keeps_a_lease_below_the_head_that_was_renewed_after_its_snapshot(queue, connect):
     queue.execute(CLOCK.read_bytes())
+    first = scalar(queue, "select job_id from pgq_sql.enqueue('q', max_attempts => 1)")
     job = scalar(queue, ENQUEUE_UNGROUPED)
-    assert scalar(queue, CLAIM) == job
-    # A volatile limit is computed after the scan has taken its snapshot, and not by the planner.
-    queue.execute(f"""
-        create or replace function pgq_sql._max_expired_run() returns integer
-        language plpgsql volatile as $$ begin {BLOCK} return 100; end $$;
+    assert (scalar(queue, CLAIM), scalar(queue, CLAIM)) == (first, job)
+    # The scan calls this function for the first job, before it locks the second.
+    inject(queue, wrap("_is_refunded", before=BLOCK))
+    queue.execute("""
         insert into pgq_sql.mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-        select lane_id, run_at, id + 1, run_at, id, now(), now(), false from pgq_sql.job""")
+        select lane_id, max(run_at), max(id) + 1, min(run_at), min(id), now(), now(), false
+        from pgq_sql.job group by lane_id""")
     sweeper = connect()
     sweeper.execute("set test.ahead = '2 hours'")
     recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
