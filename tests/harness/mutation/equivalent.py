@@ -168,5 +168,18 @@ EQUIVALENT = {
     "_next_claim/clock/run_at <= _now()": (
         "a job that becomes due during the call is reported as by a faster call"
     ),
+    "_cancel_superseded/fence/j.lease_until is null": "a running job has at least one attempt",
+    "_delete_dormant_schedules/clock/_now()": "the call skips locked rows, so it has not waited",
+    "_flag_linked/fence/j.lease_until is not null (after > 0 and)": (
+        "all children of the queued parent have ended, so another evaluation changes nothing"
+    ),
+    "_slowly_failing_jobs/comparison/j.run_at <= last_run.failed_at + last_run.run_time": (
+        "moves a boundary by one microsecond"
+    ),
+    "_slowly_failing_jobs/fence/j.lease_until is not null (after not null)::integer where)": (
+        "only saves reading the histories of jobs without a long attempt"
+    ),
+    "_use_existing_child/clock/_now()": "affects only a retention that ends during the lock wait",
+    "_yield_slot_to_children/fence/j.lease_until is null": "a running job is already due",
 }
 """Maps the name of each mutant to the reason."""

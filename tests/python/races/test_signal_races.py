@@ -246,3 +246,16 @@ def test_a_stalled_claim_does_not_evaluate_a_running_parent(worker, session):
             enqueue('c', parent_id => 2)""")
     assert call.end() == 0
     assert run_step(worker, "children from job where id = 2") is None
+
+
+def test_a_stalled_claim_does_not_evaluate_a_woken_job_that_gained_a_child(worker, session):
+    worker.execute("select create_queue('c'), enqueue('q', depends_on => '{1}')")
+    worker.execute("select ack(1, 1)")
+    inject(worker, NO_SWEEP, wrap("_evaluate_dependencies", before=BLOCK))
+    with blocked_call(worker, session(), "select count(*) from claim('q', 'w')") as call:
+        assert claim(worker) == [2]
+        worker.execute("select wait_for(2, 1, 'go'); select signal(2, 'go')")
+        assert claim(worker) == [2]
+        worker.execute("select enqueue('c', parent_id => 2)")
+    assert call.end() == 0
+    assert scalar(worker, "select _needs_evaluation(linked, children) from job where id = 2")

@@ -47,6 +47,14 @@ def test_the_third_crash_is_reported_until_the_job_ends(client, job_id, database
     assert findings(client) == samples(client) == []
 
 
+@pytest.mark.parametrize("times", [2, 3])
+def test_a_death_is_reported_from_the_third_crash(client, times):
+    job_id = client.enqueue("q", max_attempts=times).job_id
+    crash(client, job_id, times)
+    detail = f"1 or more jobs have died of a crash in 24 hours, such as job {job_id}"
+    assert findings(client) == ([("info", detail)] if times == 3 else [])
+
+
 @pytest.mark.parametrize("hidden", [False, True])
 def test_the_dashboard_links_to_the_job(client, job_id, database, hidden):
     crash(client, job_id, times=3)

@@ -4,6 +4,8 @@ from datetime import timedelta
 
 import pytest
 
+from support.postgres.servers import wait_until
+
 
 def claim(client):
     return client.claim("q", "w", 10)
@@ -118,3 +120,14 @@ def test_a_dependency_runs_before_a_dependent_that_is_ahead_of_it(client):
     assert claim(client) == []
     client.promote(first)
     assert drain(client) == ["dependency", "dependent"]
+
+
+def test_a_claim_skips_a_locked_parent_whose_child_needs_its_slot(client, parent, connect):
+    wait(client, parent)
+    client.enqueue_many("q", ["child"] * 2000, group_keys=["g"] * 2000, parent_id=parent.job_id)
+    holder, claimer = connect(), connect()
+    claimer.execute("set statement_timeout = '10s'")
+    with holder.transaction():
+        holder.execute("select from pgq_sql.job where id = %s for update", [parent.job_id])
+        assert client.claim("q", "w", conn=claimer) == []
+    wait_until(lambda: [job.payload for job in claim(client)] == ["child"])

@@ -151,6 +151,25 @@ def test_a_group_is_unparked_beside_a_backlog_of_dependents(db, connect):
     assert scalar(db, WAITING) > 1000
 
 
+def test_a_sweep_parks_behind_a_retry_without_leaving_the_group_to_later_sweeps(db):
+    db.execute(f"{in_groups(groups=1, n=1)}; {clock(1)}; {RETRY_FIRST}")
+    db.execute(f"{in_groups(groups=1, n=2000)}; {clock(2)}; select _park_backlogs('{{1}}', 10000)")
+    assert scalar(db, WAITING) > 1900
+    assert scalar(db, "select count(*) from passed_over") == 0
+
+
+@pytest.mark.parametrize(("due", "is_backlog"), [(999, False), (1000, True)])
+def test_a_backlog_begins_at_1000_jobs_from_the_head_that_are_not_running(db, due, is_backlog):
+    db.execute(f"{in_groups(groups=1, n=due)}; {clock(1)}; select pause_group('q', 'g0')")
+    db.execute(f"select enqueue('q'); {clock(2)}")
+    # A claim would park the backlog.
+    db.execute("update job set lease_until = _now() + '1 hour' where group_key is null")
+    db.execute("""
+        insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+        select lane_id, run_at, id, run_at, id, _now(), _now(), false from job where id = 1""")
+    assert scalar(db, "select _starts_with_blocked_groups(_find_queue('q'))") is is_backlog
+
+
 def test_a_sweep_that_parks_does_not_lock_running_jobs(db, connect):
     db.execute(f"{in_groups(groups=1, n=1)}; {clock(1)}")
     assert claim(db) == [1]

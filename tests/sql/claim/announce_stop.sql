@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(47);
+select plan(48);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -172,6 +172,12 @@ select is(pg_temp.described('later'), 'ready attempt 1 crashes 1 limit none',
 select count(*) from sweep();
 select is_empty($$select from stopping_lease join jobs using (job_id) where queue = 'later'$$,
   'a sweep deletes the row of a live job''s earlier lease');
+
+select create_queue('released'), enqueue('released', '"r"'), pg_temp.expire('released', 'd');
+select pg_temp.settle('release', pg_temp.take('released'));
+select count(*) from sweep();
+select is_empty($$select from stopping_lease join jobs using (job_id) where queue = 'released'$$,
+  'and that of a stop which a release has followed');
 
 select is(announce_stop('{}', '{}'), 0, 'a consumer may have no lease');
 select throws_ok(format('select announce_stop(%s)', arguments), '22023', null, arguments)

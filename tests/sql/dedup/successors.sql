@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(73);
+select plan(74);
 
 create function pg_temp.put(payload text, more_arguments text default '') returns text
 language plpgsql as $$
@@ -146,6 +146,8 @@ select is(pg_temp.take(), '', 'after the death of a successor, the next one wait
 select pg_temp.start();
 select pg_temp.put('second', $$, options => '{"suspended": true}'$$);
 select pg_temp.put('new');
+select is((select waits_for from job where id = pg_temp.id('new')), null,
+  'a suspended successor is not taken for a job that on_dead holds');
 select is(resume(pg_temp.id('new')), 'resumed', 'a suspended successor stays so when replaced');
 select is(pg_temp.take(), '', 'and waits after it is resumed');
 select pg_temp.settle('ack', 'old');
