@@ -29,6 +29,7 @@ DEAD_CHILD = [
 ]
 REDRIVE = "job_id from redrive('{2}')"
 REPEATED = [(1, "cancelled", 0, 0), (2, "ready", 0, 0), (3, "ready", 0, 0)]
+STILL_DEAD = [(1, "cancelled", 0, 0), (2, "dead", 0, 0), (3, "ready", 0, 0)]
 RESTORE, DISCARD = "restore_job(2)", "discard_done(2)"
 RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "ready", 0, 0)]
 # A caller cancels job 1, which has the id and stays in history.
@@ -61,6 +62,7 @@ TAKEN = [(1, "cancelled", 0, 0), (2, "ready", 0, 0)]
         Race(KEPT, "purge_history('q')", PUT, 2, SECOND, waits=True),
         Race(DEAD_CHILD, PUT, REDRIVE, 2, REPEATED, waits=True),
         Race(DEAD_CHILD, REDRIVE, PUT, 1, [(1, "waiting", 0, 0), *SECOND], waits=True),
+        Race(DEAD_CHILD, "id from dead_job for update", PUT, 3, STILL_DEAD),
         Race(
             [*WITH_DLQ, PUT, CLAIM],
             SWEEP,

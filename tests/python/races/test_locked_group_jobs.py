@@ -126,3 +126,4 @@ def test_the_backlog_behind_a_running_and_a_locked_job_hides_no_other_job(stage)
     with sender.transaction():
         run_step(sender, "signal(2, 'approved')")
         assert [job for _ in range(3) for job in stage.select(claim)] == [5502]
+        assert stage.select("count(*) > 0 from jobs where state = 'waiting'") is True
