@@ -49,6 +49,11 @@ def late(step):
     return Late(step)
 
 
+def lock_all(rows):
+    """Returns a step that locks the rows of a table, which a WHERE clause may follow."""
+    return f"count(*) from (select from {rows} for update) locked"
+
+
 @dataclass(frozen=True)
 class Race:
     """After the `given` steps, `second` runs while the transaction of `first` is still open."""

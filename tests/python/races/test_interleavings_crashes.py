@@ -2,16 +2,15 @@
 
 import pytest
 
-from harness.races.interleaving import Race, late
+from harness.races.interleaving import Race, late, lock_all
 from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call
 
 CLAIM = "job_id from claim('q', 'w')"
 SWEEP = late("count(*) from sweep()")
 CRASHES = "coalesce(max(crashes), 0) from crash_count"
-MISMATCHES = "count(*) from get_job_errors(1) where error = 'mismatch'"
+REPORTED_ERRORS = "count(*) from get_job_errors(1) where error = 'reported'"
 
-RUNNING = [(1, "running", 1, 1)]
 RECOVERED = [(1, "ready", 1, 1)]
 
 
@@ -20,7 +19,7 @@ def settle(action, *tokens):
     count = len(tokens)
     return (
         f"array_agg(outcome) from settle_and_claim('{{}}', 'w', 0, array{[1] * count},"
-        f" array{list(tokens)}, array{[action] * count}, errors => array{['mismatch'] * count})"
+        f" array{list(tokens)}, array{[action] * count}, errors => array{['reported'] * count})"
     )
 
 
@@ -42,16 +41,17 @@ def stage(stage):
 
 
 @pytest.mark.parametrize("action", ["crash", "postpone"])
-@pytest.mark.parametrize(("token", "clock"), [(9, str), (1, late)], ids=["token", "lease"])
-def test_a_lost_lease_records_nothing(stage, action, token, clock):
-    assert stage.select(clock(settle(action, token))) == ["lost"]
-    assert (stage.select(CRASHES), stage.select(MISMATCHES)) == (0, 0)
+@pytest.mark.parametrize("invalid", ["token", "lease"])
+def test_a_lost_lease_records_nothing(stage, action, invalid):
+    step = settle(action, 9) if invalid == "token" else late(settle(action, 1))
+    assert stage.select(step) == ["lost"]
+    assert (stage.select(CRASHES), stage.select(REPORTED_ERRORS)) == (0, 0)
 
 
 @pytest.mark.parametrize("action", ["crash", "postpone"])
 @pytest.mark.parametrize("tokens", [(1,), (1, 9), (9, 1)], ids=str)
 def test_a_lease_that_a_retry_is_ending_records_nothing(stage, action, tokens):
-    lost, then = ["lost"] * len(tokens), {CRASHES: 0, MISMATCHES: 0}
+    lost, then = ["lost"] * len(tokens), {CRASHES: 0, REPORTED_ERRORS: 0}
     second = settle(action, *tokens)
     stage.race(Race([], "retry(1, 1)", second, lost, RECOVERED, waits=True, then=then))
 
@@ -63,8 +63,8 @@ def test_a_crash_is_not_counted_for_a_lease_that_ends_during_the_lock_wait(stage
 
 def test_a_postponement_skips_the_locked_entry_of_its_period(stage):
     given = [settle("postpone", 1), "promote(1)", CLAIM]
-    lock = "count(*) from (select from job_error for update) locked"
-    final_jobs, then = [(1, "running", 1, 3)], {MISMATCHES: 1, late(CLAIM): 1}
+    lock = lock_all("job_error")
+    final_jobs, then = [(1, "running", 1, 3)], {REPORTED_ERRORS: 1, late(CLAIM): 1}
     stage.race(Race(given, lock, settle("postpone", 2), ["released"], final_jobs, then=then))
 
 

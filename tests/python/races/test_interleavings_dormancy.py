@@ -6,7 +6,7 @@ same queue and declares nothing.
 
 import pytest
 
-from harness.races.interleaving import Race, late
+from harness.races.interleaving import Race, late, lock_all
 
 LIST = """array['{"name": "s", "queue": "q", "every": "10000 days"}'::jsonb]"""
 SCHEDULE = "schedule('s', 'q', every => '10000 days')"
@@ -16,10 +16,6 @@ PRUNE = "report_schedules('new', '{q}', prune => true)"
 RESTART = f"report_schedules('restarted', '{{q}}', {LIST}, 'default:app')"
 FIRE = late("count from sweep() where task = 'fired'")
 DORMANT = "count(*) from dormant_schedules"
-
-
-def lock(table):
-    return f"count(*) from (select from {table} for update) locked"
 
 
 @pytest.fixture
@@ -34,13 +30,13 @@ def stage(stage):
 
 
 def test_a_locked_schedule_becomes_dormant_at_the_next_report(stage):
-    stage.race(Race([], lock("declared_schedule"), STOP_OLD, True, [], then={DORMANT: 0}))
+    stage.race(Race([], lock_all("declared_schedule"), STOP_OLD, True, [], then={DORMANT: 0}))
     assert stage.select(REPORT_NEW, DORMANT) == 1
 
 
 @pytest.mark.parametrize("table", ["declared_schedule", "schedule"])
 def test_a_locked_schedule_is_revived_at_the_next_report(stage, table):
-    stage.race(Race([STOP_OLD], lock(table), RESTART, True, [], then={DORMANT: 1}))
+    stage.race(Race([STOP_OLD], lock_all(table), RESTART, True, [], then={DORMANT: 1}))
     assert stage.select(RESTART, DORMANT) == 0
 
 
@@ -70,12 +66,12 @@ def test_a_report_skips_a_locked_schedule_that_no_worker_has_reported(stage):
         set instance = null, queues = null, declared_at = now() - interval '1 minute'"""
     )
     queues = "queues from declared_schedule"
-    stage.race(Race([], lock("declared_schedule"), REPORT_NEW, True, [], then={queues: None}))
+    stage.race(Race([], lock_all("declared_schedule"), REPORT_NEW, True, [], then={queues: None}))
     assert stage.select(REPORT_NEW, queues) == ["q"]
 
 
 def test_a_report_skips_the_locked_report_of_a_stopped_worker(stage):
     start = late("report_schedules('next', '{q}', '{}')")
     left = "count(*) from schedule_report where stopped"
-    stage.race(Race([STOP_OLD], lock("schedule_report"), start, True, [], then={left: 1}))
+    stage.race(Race([STOP_OLD], lock_all("schedule_report"), start, True, [], then={left: 1}))
     assert stage.select(start, left) == 0

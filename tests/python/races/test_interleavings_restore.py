@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.races.interleaving import Race, late
+from harness.races.interleaving import Race, late, lock_all
 
 SWEEP = late("count(*) from sweep()")
 REDRIVE = "outcome from redrive('{1}') where job_id = 1"
@@ -14,11 +14,8 @@ EVALUATE = "count(*) from claim('q', 'w')"
 
 
 def jobs(*states):
+    """Returns the final jobs 1, 2, ... in these states, none of which was ever claimed."""
     return [(job_id, state, 0, 0) for job_id, state in enumerate(states, 1)]
-
-
-def state_of(job_id):
-    return f"state from all_jobs where job_id = {job_id}"
 
 
 @pytest.fixture
@@ -45,8 +42,8 @@ def test_a_redrive_waits_for_a_restore_that_holds_its_dependent(stage):
 
 
 def test_a_dependent_is_not_cancelled_while_its_failed_link_is_locked(stage):
-    lock = "count(*) from (select from link for update) locked"
-    then = {f"{state_of(2)} and state = 'cancelled'": None, REDRIVE: "redriven"}
+    lock = lock_all("link")
+    then = {"count(*) from done_job": 0, REDRIVE: "redriven"}
     stage.race(Race([*DEPENDENT, DIES], lock, EVALUATE, 0, jobs("ready", "waiting"), then=then))
 
 
@@ -66,10 +63,9 @@ def test_a_redrive_leaves_a_locked_dependent_to_sweep(stage, lock):
     # As for a child that a handler has added, its death must not cancel the parent.
     stage.conn.execute("update job set on_dead = null where id = 3")
     given = ["dead_letter_job(4)", DIES, EVALUATE]
-    first = f"count(*) from (select from {lock} for update) locked"
     final_jobs = jobs("ready", "scheduled", "cancelled", "dead")
-    stage.race(Race(given, first, REDRIVE, "redriven", final_jobs))
-    assert stage.select(SWEEP, state_of(3)) == "waiting"
+    stage.race(Race(given, lock_all(lock), REDRIVE, "redriven", final_jobs))
+    assert stage.select(SWEEP, "state from all_jobs where job_id = 3") == "waiting"
 
 
 def test_a_tree_learns_of_the_death_of_a_duplicate_child_before_its_commit(stage):

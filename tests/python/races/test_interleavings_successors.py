@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.races.interleaving import Race
+from harness.races.interleaving import Race, lock_all
 
 REPLACE = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
 
@@ -14,7 +14,7 @@ def stage(stage):
 
 
 def test_cancelling_a_successor_skips_its_locked_key(stage):
-    lock = "count(*) from (select from dedup for update) locked"
+    lock = lock_all("dedup")
     stage.race(Race([REPLACE], lock, "cancel(2)", "cancelled", [(1, "running", 1, 1)]))
 
 

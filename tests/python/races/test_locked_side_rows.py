@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.races.interleaving import Race, late
+from harness.races.interleaving import Race, late, lock_all
 
 QUEUE_ROWS = {
     "lane": ("lane", "_lane_id(1, 1)"),
@@ -37,10 +37,6 @@ JOB_ROWS = {
     "step_failure": "1, 1, now(), now(), 0, 1, 1, true, false, 'step'",
     "suspect": "1, 1, 1, now()",
 }
-
-
-def lock_all(table):
-    return f"count(*) from (select from {table} for update) locked"
 
 
 @pytest.mark.parametrize("row", QUEUE_ROWS)

@@ -162,7 +162,7 @@ def test_a_sweep_parks_behind_a_retry_without_leaving_the_group_to_later_sweeps(
 def test_a_backlog_begins_at_1000_jobs_from_the_head_that_are_not_running(db, due, is_backlog):
     db.execute(f"{in_groups(groups=1, n=due)}; {clock(1)}; select pause_group('q', 'g0')")
     db.execute(f"select enqueue('q'); {clock(2)}")
-    # A claim would park the backlog.
+    # The lease is set directly, because a claim would also park the backlog.
     db.execute("update job set lease_until = _now() + '1 hour' where group_key is null")
     db.execute("""
         insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
