@@ -18,6 +18,7 @@ COMMITS = {
     "0010": "555fe283",
     "0011": "6fb0aa49",
     "0012": "86b47f4b",
+    "0013": "6830d964",
 }
 """The commit of the package that introduced each frozen schema release."""
 

@@ -12,7 +12,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0.12.0';
+  return '0.13.0';
 end
 $$;
 
@@ -23,5 +23,5 @@ That is the package of the previous release, which keeps running during a rollou
 
 Example:
   select pgq_sql.min_client_version();
-  -- 0.12.0
+  -- 0.13.0
 $comment$;

@@ -12,7 +12,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0013';
+  return '0014';
 end
 $$;
 
@@ -21,5 +21,5 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0013
+  -- 0014
 $comment$;

@@ -9,7 +9,7 @@ down_revision = None  # in an existing project, the latest revision
 
 
 def upgrade() -> None:
-    pgq_sql.alembic.upgrade(op, to="0013")
+    pgq_sql.alembic.upgrade(op, to="0014")
     op.execute("select pgq_sql.create_queue('mails')")
 
 
@@ -20,4 +20,4 @@ def downgrade() -> None:
         raise exception 'removing pgq_sql would delete live or dead jobs';
       end if;
     end $$""")
-    pgq_sql.alembic.downgrade(op, to="base", from_="0013")  # deletes all queues and their history
+    pgq_sql.alembic.downgrade(op, to="base", from_="0014")  # deletes all queues and their history

@@ -1,0 +1,8 @@
+-- Changes the tables of release 0014 back to those of release 0013.
+
+do $$
+begin
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+end $$;
+
+-- At the next downgrade.

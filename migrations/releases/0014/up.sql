@@ -1,0 +1,6 @@
+-- Changes the tables of release 0013 to those of release 0014.
+
+do $$
+begin
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+end $$;
