@@ -252,6 +252,7 @@ set local pgq_install.added_functions = '{
 "_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
+"_batch_clock(timestamp with time zone)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
 "_begin_claim(text,text,integer,interval,bigint,bigint)", "_begin_move()",
 "_begin_sweep(text,integer)",
@@ -384,20 +385,21 @@ set local pgq_install.added_functions = '{
 "_has_failed(job)", "_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
 "_has_late_jobs(bigint)", "_has_months(interval)", "_has_other_privileges(oid)",
 "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
-"_has_queued_jobs(bigint,text,timestamp with time zone)", "_has_retry_formula(double precision)",
-"_has_side_options(jsonb)", "_has_side_rows(job)", "_has_started(bigint)", "_has_succeeded(bigint)",
+"_has_queued_jobs(bigint,text,timestamp with time zone)", "_has_rate(text)",
+"_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
+"_has_started(bigint)", "_has_succeeded(bigint)",
 "_has_successor(declared_schedule,timestamp with time zone)",
 "_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
-"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_lock_key(bigint)",
-"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
-"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
-"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
-"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
-"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
-"_index_repair(text,text,text,text)", "_index_unused_history()",
+"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_capacity(jsonb,text[])",
+"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
+"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
+"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
+"_import_pause_note()", "_import_queues()", "_import_schedule_records()",
+"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
+"_index_findings()", "_index_repair(text,text,text,text)", "_index_unused_history()",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -645,7 +647,7 @@ set local pgq_install.added_functions = '{
 "_try_lock_ready(tid[],integer,timestamp with time zone)", "_try_share_limits(bigint)",
 "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()", "_turn_parked_dependency()",
 "_turn_parked_group()", "_turn_queued()", "_turn_unparked()", "_unambiguous_pattern(text,integer)",
-"_unblock_dead_jobs(bigint,integer)", "_undo_crash(crash_count)",
+"_unblock_dead_jobs(bigint,integer)", "_unclaim(bigint[],bigint[])", "_undo_crash(crash_count)",
 "_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
 "_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
 "_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
@@ -1089,7 +1091,7 @@ comment on column lane.linked is
 --
 -- Entries of finished jobs stay at the front of job_claim until vacuum removes them, which a held
 -- snapshot prevents. To avoid scanning them, claims start at the head and sweeps at the tail. Both
--- are positions in (run_at, id) order; the id matters because a bulk load shares one run_at.
+-- are positions in (run_at, id) order; the id matters because many jobs can share a run_at.
 --
 -- The table is append-only, because a row updated twenty times a second would itself become a long
 -- chain of dead versions. A watermark is a lower bound, so an old one is slower but still correct.
@@ -2680,6 +2682,8 @@ create table group_setting (
 
 create index group_setting_sweep on group_setting (paused_until)
 where group_limit is null and rate_limit is null and rate_interval is null;
+-- For _has_rate. The number is unlimited().
+create index group_setting_rate on group_setting (queue_id) where rate_limit < 1000000000;
 
 comment on table group_setting is 'Written by pause_group, resume_group and set_group_limits.';
 comment on column group_setting.queue_id is 'Id of the queue.';
@@ -5486,6 +5490,7 @@ begin
     '_advice_session_state()',
     '_advice_state()',
     '_await_predecessor(bigint,bigint)',
+    '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
     '_begin_move()',
     '_cancel_if_queued(bigint)',
@@ -5528,11 +5533,13 @@ begin
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_failed(job)',
     '_has_months(interval)',
+    '_has_rate(text)',
     '_has_succeeded(bigint)',
     '_has_successor(declared_schedule,timestamp with time zone)',
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
+    '_idle_capacity(jsonb,text[])',
     '_import_pause_note()',
     '_import_schedule_records()',
     '_index_history(regclass)',
@@ -5632,6 +5639,7 @@ begin
     '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
     '_try_history_lock()',
+    '_unclaim(bigint[],bigint[])',
     '_undo_crash(crash_count)',
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
@@ -13881,24 +13889,6 @@ return row(0, queue_id, null, group_key, true)::loose_end;
 
 comment on function _slot_item is 'Private: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.';
 
--- _spread_clock: returns the time from which each of n jobs of a batch with groups counts its run
--- time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A search in a group starts at the time of the queue's tail (_queue_tail), and job_place
---         has no id to break ties. If a large batch shared one run_at, each claim would pass all
---         of the group's finished jobs that a held snapshot can see.
---         Inserting 100 jobs takes longer than a microsecond, so later jobs still follow the batch.
-create or replace function _spread_clock(clock timestamptz, n integer)
-returns timestamptz[]
-language sql
-stable
-return array(
-  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
-
-comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
-
 -- _starts_with_blocked_groups: returns whether a queue has 1,000 due jobs, and most of the first
 -- 1,000 belong to groups without a free slot.
 --
@@ -20300,6 +20290,23 @@ $$;
 
 comment on function _await_predecessor is 'Private: parks a newly inserted job on its predecessor, if it has one.';
 
+-- _batch_clock: returns the time from which the next job of a batch counts its run time. `clock` is
+-- the time at which the producer has registered.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The jobs of a large batch must not share one run_at. _unclaim could not put a job between
+--         them. And a search in a group starts at the time of the queue's tail (_queue_tail), where
+--         job_place has no id to break ties. Each claim would therefore pass all of the group's
+--         finished jobs that a held snapshot can see.
+create or replace function _batch_clock(clock timestamptz)
+returns timestamptz
+language sql
+volatile
+return greatest(clock, _now());
+
+comment on function _batch_clock is 'Private: returns the time from which the next job of a batch counts its run time. `clock` is the time at which the producer has registered.';
+
 -- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
 -- arguments, and `items` is the option of that name or null.
 --
@@ -20589,7 +20596,6 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
-  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -20603,9 +20609,6 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
-  if cardinality(group_keys) > 100 then
-    clocks := _spread_clock(clock, cardinality(group_keys));
-  end if;
 
   with inserted as (
     insert into job (
@@ -20614,16 +20617,15 @@ begin
       retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      _run_time(u.clock, u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(expires_in, target.expires_in),
+      _run_time(u.clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
       shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
       side_rows_flag, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats), unnest(clocks)
+        unnest(delays), unnest(run_ats), _batch_clock(clock)
     ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
@@ -20633,7 +20635,7 @@ begin
   if cardinality(ids) is distinct from cardinality(payloads) then
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
-  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
+  if _is_due_soon(first_due, _now()) and not _no_idle_consumer(target.id) then
     perform _notify_of_jobs(target.id,
       can_start => first_due <= _now() and not _request_may_wait(shared),
       is_blocked => true = all (
@@ -20745,9 +20747,9 @@ begin
   clock := _producer_clock(lane);
   with inserted as (
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
-    select lane, clock, clock, target.version, clock + target.expires_in, target.keep_done,
+    select lane, u.clock, clock, target.version, u.clock + target.expires_in, target.keep_done,
       u.payload
-    from (select unnest(payloads)) u (payload)
+    from (select unnest(payloads), _batch_clock(clock)) u (payload, clock)
     where _fits(u.payload, target.max_payload)
     returning id
   )
@@ -23026,12 +23028,13 @@ begin
       array_agg(u.error) as errors, array_agg(u.delay) as delays
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
-    group by 1
-    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
-    order by 1 desc
+    group by coalesce(u.action, 'ack')
+    -- Acks follow failures, which must be recorded before the next job of a group is unparked.
+    -- _unclaim locks jobs out of order, so no action that can wait for a lock follows it.
+    order by coalesce(u.action, 'ack') = 'unclaim', 1 desc
   loop
     perform _check_choice(
-      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
+      'action', batch.action, '{ack,retry,crash,release,unclaim,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -23043,6 +23046,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'unclaim' then _unclaim(batch.ids, batch.tokens)
       when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
@@ -23067,7 +23071,7 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action = 'release' then 'released'
+      when u.action in ('release', 'unclaim') then 'released'
       when u.action = 'postpone' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then
@@ -23131,6 +23135,77 @@ end
 $$;
 
 comment on function _sort_batch is 'Private: returns a batch''s ids in ascending order, their input indexes and a slice size.';
+
+-- _unclaim: releases jobs that have not started, and puts them near the front of their lanes. It
+-- returns the outcomes in input order.
+--
+-- Locks:  as release_many; then the first ready job of each lane (SKIP LOCKED).
+-- Raises: as release_many.
+-- Notes:  A head has usually passed the jobs, and never moves back. But no head passes a job that
+--         appears ready, and the lock keeps the first one ready for all other sessions until the
+--         commit. A position just after that job is therefore safe, also from a head that another
+--         session has not committed yet.
+--         Only run_at can move a job, so it also follows the jobs with the same run_at as that one.
+create or replace function _unclaim(job_ids bigint[], tokens bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  claimed record;
+  outcomes text[];
+  lane record;
+  front timestamptz;
+begin
+  select array_agg(j.id order by j.id) as ids, array_agg(j.run_at order by j.id) as run_ats
+  into claimed
+  from job j where j.id = any (job_ids);
+  outcomes := array(select r.outcome from release_many(job_ids, tokens) r);
+
+  -- These leases have reached no handler, so they must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token)
+  from unnest(job_ids, tokens, outcomes) u (id, token, outcome) where u.outcome = 'released';
+
+  for lane in
+    select j.lane_id as id, array_agg(j.id) as job_ids
+    from job j
+    where j.id = any (array(
+      select u.id from unnest(job_ids, outcomes) u (id, outcome) where u.outcome = 'released'))
+    group by j.lane_id
+  loop
+    select first_ready.run_at + interval '1 microsecond' into front
+    from (select) one
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select r.run_at from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and r.run_at < clock
+        and r.lease_until is null
+        and (r.expires_at is null or r.expires_at > clock)  -- A head passes expired jobs.
+      order by r.run_at, r.id
+      limit 1
+      -- test point: unclaim lock
+      for update skip locked
+    ) first_ready;
+    -- Without a backlog, the end of the lane is its front.
+    continue when not found;
+    update job j
+    set run_at = greatest(front, claimed.run_ats[width_bucket(j.id, claimed.ids)])
+    where j.id = any (lane.job_ids);
+  end loop;
+  return outcomes;
+end
+$$;
+
+comment on function _unclaim is 'Private: releases jobs that have not started, and puts them near the front of their lanes. It returns the outcomes in input order.';
 
 -- _undo_crash: gives a job the state that it would have if its latest expired lease had been
 -- exempt when it was recovered. `crash` is the row that counts that lease.
@@ -39345,6 +39420,8 @@ as $$
     ('group_setting_sweep', 'group_setting', 'plain',
       '(paused_until) where group_limit is null and rate_limit is null and '
       'rate_interval is null'),
+    ('group_setting_rate', 'group_setting', 'plain',
+      '(queue_id) where rate_limit < 1000000000'),
     ('group_sweep_pkey', 'group_sweep', 'primary',
       '(queue_id, writer)'),
     ('group_throttle_pkey', 'group_throttle', 'primary',
@@ -50142,6 +50219,64 @@ $$;
 
 comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
 
+-- _has_rate: returns whether a claim from a queue can use up a rate. A job that is claimed from
+-- such a queue must start at once, because the rate counts it from the claim.
+--
+-- Locks:  none.
+-- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
+create or replace function _has_rate(queue text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _is_queue_pattern(queue) or exists (
+    select from queue q
+    where q.name = _has_rate.queue collate "C" and q.current
+      and (q.rate_limit is not null
+        or exists (
+          select from queue_option o
+          where o.queue_id = q.id and o.name = 'group_rate_limit'
+            and o.value::integer < unlimited()
+          offset 0)
+        or exists (
+          select from group_setting s
+          where s.queue_id = q.id and s.rate_limit < unlimited()
+          offset 0)));
+end
+$$;
+
+comment on function _has_rate is 'Private: returns whether a claim from a queue can use up a rate. A job that is claimed from such a queue must start at once, because the rate counts it from the claim.';
+
+-- _idle_capacity: returns the option idle_capacity of settle_and_claim as an array.
+--
+-- Locks:  none.
+-- Raises: 22023 unless it has a number of jobs for each element of `queues`.
+create or replace function _idle_capacity(option jsonb, queues text[])
+returns integer[]
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  -- The text of a JSON array has exactly this form, and the pattern excludes overflows.
+  if option::text ~ '^\[(\d{1,9}(, \d{1,9})*)?\]$' then
+    if jsonb_array_length(option) = cardinality(queues) then
+      return translate(option::text, '[]', '{}')::integer[];
+    end if;
+  end if;
+  raise exception 'idle_capacity must have an integer from 0 to 999999999 for each queue'
+    using errcode = '22023', detail = format('queues has %s elements', cardinality(queues));
+end
+$$;
+
+comment on function _idle_capacity is 'Private: returns the option idle_capacity of settle_and_claim as an array.';
+
 -- _is_queue_pattern: returns whether an element of a list of queues is a pattern.
 --
 -- Locks:  none.
@@ -51132,7 +51267,7 @@ $comment$;
 --
 -- Locks:  as _settle_before_claim, then as _lost_race and _run_claim or _claim_from_queues, which
 --         skip locked rows; with the option expect_commits, then as _awaits_commit.
--- Raises: as those functions; JQ005 for an unknown option.
+-- Raises: as those functions and _idle_capacity; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -51179,6 +51314,7 @@ set search_path from current
 as $$
 declare
   unknown_options jsonb := options;
+  idle_capacity integer[];
   outcomes text[];
   has_one_queue boolean;
   lost_race text;
@@ -51190,6 +51326,10 @@ begin
     perform _check_caller('settle_and_claim');
   end if;
   -- 1. Check the options. Unknown ones are rejected in stage 4.
+  if options -> 'idle_capacity' is not null then
+    idle_capacity := _idle_capacity(options -> 'idle_capacity', queues);
+    options := options - 'idle_capacity';
+  end if;
   if options <@ '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}' then
     -- These are the options of a worker, which need no further check.
     unknown_options := '{}';
@@ -51216,6 +51356,20 @@ begin
   -- A call that only settles has no list of queues to check.
   if queues = '{}' and num_nonnulls(limits, by_group) = 0 and unknown_options = '{}' then
     return;
+  end if;
+
+  -- A queue with a rate yields only the jobs that the consumer can start at once.
+  if idle_capacity is not null then
+    job_id := null;
+    outcome := 'has rate';
+    for i in 1..cardinality(queues) loop
+      continue when idle_capacity[i] >= least(n, limits[i]) or not _has_rate(queues[i]);
+      limits := coalesce(limits, array_fill(null::integer, array[cardinality(queues)]));
+      limits[i] := idle_capacity[i];
+      ordinal := i::bigint;
+      queue := queues[i];
+      return next;
+    end loop;
   end if;
 
   -- A single named queue has no list to check and no limits to share.
@@ -51326,7 +51480,10 @@ Arguments:
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
   tokens: The token of each job's lease.
-  actions: `ack`, `retry`, `release`, `dead_letter`, `crash` or `postpone`. Null means `ack`.
+  actions: `ack`, `retry`, `release`, `unclaim`, `dead_letter`, `crash` or `postpone`. Null means
+    `ack`. `unclaim` is a `release` without a delay, for a job that has not started. The job returns
+    near the front of its priority: only the first ready job precedes it, together with any jobs
+    that are due at exactly the same time as that one. Its `run_at` changes accordingly.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
     `postpone` is a `release` that records its error, for a job that another worker may accept. Its
     delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as
@@ -51356,6 +51513,10 @@ Options:
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
     runs again, each claim would have to scan past the jobs that have finished in that second.
+  idle_capacity: For a consumer that prefetches, an array with the number of jobs that it can start
+    at once from each element of `queues`. No more are claimed from a pattern, or from a queue that
+    has a rate or a group with a rate. If that number is below `n` and the element's limit, a row
+    with the outcome `has rate`, `ordinal` and `queue` precedes the claimed jobs.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -51380,6 +51541,19 @@ return coalesce(
     else _version_timeout(j.settings) end);
 
 comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _spread_clock(clock timestamptz, n integer)
+returns timestamptz[]
+language sql
+stable
+return array(
+  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
+
+comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -2,7 +2,7 @@
 --
 -- Entries of finished jobs stay at the front of job_claim until vacuum removes them, which a held
 -- snapshot prevents. To avoid scanning them, claims start at the head and sweeps at the tail. Both
--- are positions in (run_at, id) order; the id matters because a bulk load shares one run_at.
+-- are positions in (run_at, id) order; the id matters because many jobs can share a run_at.
 --
 -- The table is append-only, because a row updated twenty times a second would itself become a long
 -- chain of dead versions. A watermark is a lower bound, so an old one is slower but still correct.

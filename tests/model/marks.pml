@@ -13,6 +13,7 @@
  *     _advance_heads
  *   `maintainer` advances the tail: _sweep_lane
  *   `can_be_locked`: claim, ack
+ *   `unclaimer`: _unclaim. Without a ready job, that function is a `producer`.
  */
 #define JOBS 2                         /* one producer per job */
 #define LAST 2                         /* the bucket in which the clock stops */
@@ -125,6 +126,40 @@ end:
   :: d_step { end_transaction(true) }
   :: d_step { end_transaction(false) }
   od
+}
+
+/* Returns a running job to a position after the other job, which is ready. */
+active proctype unclaimer() {
+  byte i, j, run_at;
+
+end:
+  atomic {
+    if
+    :: job[0].state == running && can_be_locked(0) && job[1].state == ready && can_be_locked(1)
+    :: job[1].state == running && can_be_locked(1) && job[0].state == ready && can_be_locked(0) ->
+      j = 1
+    fi;
+    job[j].locked = me;
+#ifndef FRONT_NOT_LOCKED
+    job[1 - j].locked = me;
+#endif
+#ifdef FRONT_TIME_SHARED
+    run_at = max(job[j].run_at, job[1 - j].run_at)
+#else
+    run_at = max(job[j].run_at, job[1 - j].run_at + 1)
+#endif
+  };
+  atomic {
+    if
+    :: job[j].state = ready; job[j].run_at = run_at; job[j].late = job[1 - j].late
+    :: true                            /* rollback */
+    fi;
+    for (i : 0 .. JOBS - 1) {
+      if :: job[i].locked == me -> job[i].locked = 0 :: else fi
+    }
+    j = 0; run_at = 0;
+    check()
+  }
 }
 
 /* _producer_horizon: advances to the first bucket that is current or has an open producer. */

@@ -135,6 +135,7 @@ PYTHON = (
     "typed_tasks/test_task_definitions.py",
     "typed_tasks/test_task_threads.py",
     "typed_tasks/test_tasks.py",
+    "worker/test_after_drain.py",
     "worker/test_async_worker.py",
     "worker/test_processes.py",
     "worker/test_tracebacks.py",

@@ -2,7 +2,10 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {group_setting, access exclusive}}');
 end $$;
+
+drop index if exists group_setting_rate;
 
 -- At the next downgrade.

@@ -17,7 +17,7 @@ from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, RunningJob
 from ..worker._internal import Rebuildable, decoded, is_success, unfit_arguments, unknown_task
-from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
+from ..worker._job._consumers import ConsumerOptions, Transactional, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from . import _commit_check, _lifespan, _transactional
 from ._bridge import run_in_loop, run_in_thread
@@ -39,6 +39,16 @@ class TaskConsumer(Consumer[Any], Rebuildable):
     def _for_job(self, job: Job) -> ConsumerOptions:
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
+
+    def _is_transactional(self, task: str) -> bool:
+        return isinstance(self.tasks.get(task), TransactionalTask)
+
+    def _transactional_in(self, queue: str) -> Transactional:
+        # A queue that no task names, such as the match of a pattern, can receive any of them.
+        tasks = self.tasks.values()
+        own = [task for task in tasks if task.queue == queue] or tasks
+        kinds = {isinstance(task, TransactionalTask) for task in own}
+        return "some" if len(kinds) > 1 else "all" if True in kinds else "none"
 
     def _recipe(self) -> Callable[[], object]:
         modules = {name: task._consumer.handler.__module__ for name, task in self.tasks.items()}

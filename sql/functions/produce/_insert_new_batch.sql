@@ -33,7 +33,6 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
-  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -47,9 +46,6 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
-  if cardinality(group_keys) > 100 then
-    clocks := _spread_clock(clock, cardinality(group_keys));
-  end if;
 
   with inserted as (
     insert into job (
@@ -58,16 +54,15 @@ begin
       retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      _run_time(u.clock, u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(expires_in, target.expires_in),
+      _run_time(u.clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
       shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
       side_rows_flag, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats), unnest(clocks)
+        unnest(delays), unnest(run_ats), _batch_clock(clock)
     ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
@@ -77,7 +72,7 @@ begin
   if cardinality(ids) is distinct from cardinality(payloads) then
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
-  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
+  if _is_due_soon(first_due, _now()) and not _no_idle_consumer(target.id) then
     perform _notify_of_jobs(target.id,
       can_start => first_due <= _now() and not _request_may_wait(shared),
       is_blocked => true = all (

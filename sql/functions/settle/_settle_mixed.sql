@@ -61,12 +61,13 @@ begin
       array_agg(u.error) as errors, array_agg(u.delay) as delays
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
-    group by 1
-    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
-    order by 1 desc
+    group by coalesce(u.action, 'ack')
+    -- Acks follow failures, which must be recorded before the next job of a group is unparked.
+    -- _unclaim locks jobs out of order, so no action that can wait for a lock follows it.
+    order by coalesce(u.action, 'ack') = 'unclaim', 1 desc
   loop
     perform _check_choice(
-      'action', batch.action, '{ack,retry,crash,release,postpone,dead_letter}');
+      'action', batch.action, '{ack,retry,crash,release,unclaim,postpone,dead_letter}');
     positions := positions || batch.positions;
     outcomes := outcomes || case batch.action
       when 'ack' then array(
@@ -78,6 +79,7 @@ begin
       when 'crash' then _settle_crashes(batch.ids, batch.tokens, batch.errors, batch.delays)
       when 'release' then array(
         select outcome from release_many(batch.ids, batch.tokens, batch.delays))
+      when 'unclaim' then _unclaim(batch.ids, batch.tokens)
       when 'postpone' then _postpone(batch.ids, batch.tokens, batch.errors)
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
@@ -102,7 +104,7 @@ begin
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
       when u.again is not true or u.outcome not in ('lost', 'gone') then u.outcome
       -- The state of the job is consistent with the first call having committed.
-      when u.action = 'release' then 'released'
+      when u.action in ('release', 'unclaim') then 'released'
       when u.action = 'postpone' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'released')
       when u.action in ('retry', 'crash') then

@@ -104,8 +104,9 @@ def retry(cell, how, job=None):
 
 @operation("release", "release", slow=True, how="one")
 @operation("release_many", "release_many", slow=True, how="many")
-def release(cell, how):
-    assert settle(cell, cell.claim(), "release", how) == "released"
+@operation("unclaim", "settle_and_claim", slow=True, how="combined", action="unclaim")
+def release(cell, how, action="release"):
+    assert settle(cell, cell.claim(), action, how) == "released"
     cell.expected.attempt -= 1
     cell.expected.run_at = None
 

@@ -136,13 +136,13 @@ def test_the_drain_waits_for_the_handler(mode, client, conn):
 
 
 @in_runners("threads")
-def test_the_end_of_the_drain_records_the_timeout(mode, client):
+def test_the_end_of_the_drain_starts_no_retry_beside_the_thread(mode, client):
     job_id = client.enqueue("q").job_id
     with mode.running(client, Consumer(linger, timeout=LIMIT), drain_timeout=SHORT) as worker:
         wait_until_abandoned(worker)
+    state = client.get_job(job_id).state
     note(job_id, "go")
-    assert outcomes(worker.report) == {"retried": 1}
-    assert client.get_job(job_id).last_error.startswith(TIMED_OUT)
+    assert (worker.report.left, state) == (1, "running")
 
 
 @in_runners("threads")

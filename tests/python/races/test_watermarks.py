@@ -87,6 +87,19 @@ def claim_with_an_old_snapshot(conn, claimer):
     return job in claim(conn)
 
 
+def unclaim_still_open(conn, worker):
+    """A job returns to the front, and commits after the jobs there have been claimed."""
+    job, _ = scalar(conn, ENQUEUE), scalar(conn, ENQUEUE)
+    assert claim(conn, 1) == [job]
+    wait_for_next_bucket()  # The worker registers as a producer, which would stop the head.
+    worker.execute(UNCLAIM, [job])
+    advance_watermark(conn)
+    worker.commit()
+    return job in claim(conn)
+
+
+UNCLAIM = """select from pgq_sql.job j, pgq_sql.settle_and_claim('{}', 'w', 0,
+    job_ids => array[j.id], tokens => array[j.token], actions => '{unclaim}') where j.id = %s"""
 IGNORE_PRODUCERS = redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));")
 FAULTS = {
     producer_still_open: IGNORE_PRODUCERS,
@@ -98,6 +111,7 @@ FAULTS = {
     ),
     claim_rolled_back: insert_at("watermark limit", "for update skip locked"),
     claim_with_an_old_snapshot: replace_at("maintenance isolation check", "if false"),
+    unclaim_still_open: replace_at("unclaim lock", ""),
 }
 
 
@@ -110,6 +124,19 @@ def queue_without_sweeps(conn):
 @pytest.mark.parametrize("scenario", FAULTS)
 def test_the_job_is_claimed(conn, connect, scenario):
     assert scenario(conn, connect(autocommit=False))
+
+
+def test_an_unclaimed_job_follows_an_uncommitted_head(conn, connect):
+    job, claimed, front, last = (scalar(conn, ENQUEUE) for _ in range(4))
+    assert claim(conn, 1) == [job]
+    wait_for_next_bucket()
+    other = connect(autocommit=False)
+    assert claim(other, 1) == [claimed]
+    other.execute("select pg_sleep(0.06), pgq_sql._advance_heads(id) from pgq_sql.queue")
+    assert scalar(other, "select head_id from pgq_sql.mark order by seq desc limit 1") == front
+    conn.execute(UNCLAIM, [job])
+    other.commit()
+    assert claim(conn) == [front, job, last]
 
 
 @pytest.mark.parametrize("scenario", FAULTS)

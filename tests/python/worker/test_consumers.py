@@ -20,8 +20,11 @@ from pgq_sql import (
     Snooze,
     Worker,
 )
-from pgq_sql.worker._core import _polling
-from pgq_sql.worker._core._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
+from pgq_sql.worker._core import _allocation
+from pgq_sql.worker._core._allocation import by_weight
+from pgq_sql.worker._core._poll_policy import PollPolicy
+from pgq_sql.worker._core._poller import MAX_CLAIM_SIZE, QueuePoller
+from pgq_sql.worker._runtime._timings import TIMINGS
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
 from support.schema.consumers import EFFECTS, ERRORS, run_async
@@ -34,7 +37,7 @@ STATES = "select job_id, state from pgq_sql.all_jobs order by job_id"
 class TestAllocate:
     @pytest.fixture(autouse=True)
     def seeded(self, monkeypatch):
-        monkeypatch.setattr(_polling, "random", random.Random(1))
+        monkeypatch.setattr(_allocation, "random", random.Random(1))
 
     def pollers(self, **consumers):
         return [QueuePoller(name, None, one) for name, one in consumers.items()]
@@ -42,7 +45,7 @@ class TestAllocate:
     def totals(self, pollers, free, rounds=2000):
         got = Counter()
         for _ in range(rounds):
-            for poller, jobs in allocate(pollers, free).items():
+            for poller, jobs in by_weight(pollers, free).items():
                 got[poller.name] += jobs
         return got
 
@@ -55,17 +58,19 @@ class TestAllocate:
 
     def test_bounded_by_limit(self):
         (poller,) = pollers = self.pollers(q=Consumer(print, limit=5))
-        assert allocate(pollers, 100) == {poller: 5}
+        assert by_weight(pollers, 100) == {poller: 5}
         poller.running = 3
-        assert allocate(pollers, 100) == {poller: 2}
+        assert by_weight(pollers, 100) == {poller: 2}
 
     def test_batch_uses_one_slot(self):
-        (poller,) = pollers = self.pollers(q=BatchConsumer(print, size=30))
-        assert allocate(pollers, 2) == {poller: 60}
-        assert allocate(pollers, 1000) == {poller: MAX_CLAIM_SIZE}
+        poller = QueuePoller("q", PollPolicy(5, TIMINGS), BatchConsumer(print, size=30))
+        request = poller.claim_request(3, 1, may_finish=False, is_settling=False)
+        assert (request.n, request.prefetch) == (90, 60)
+        request = poller.claim_request(1000, 1000, may_finish=False, is_settling=False)
+        assert (request.n, request.prefetch) == (MAX_CLAIM_SIZE, 0)
 
     def test_no_queues(self):
-        assert allocate([], 3) == {}
+        assert by_weight([], 3) == {}
 
 
 class TestWeights:

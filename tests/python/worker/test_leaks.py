@@ -131,7 +131,7 @@ class TestThreads:
         with no_leaks():
             try:
                 report = in_threads(queue, handle, act, drain_timeout=timedelta(seconds=0.05))
-                assert (report.left if how == "at once" else report.released) > 0
+                assert report.left > 0
                 wait_until(lambda: set(threads()) <= handlers, WAIT_TIMEOUT)
                 assert threads()
             finally:

@@ -15,7 +15,7 @@ from pgq_sql.worker._core._poll_policy import (
     Answer,
     PollPolicy,
 )
-from pgq_sql.worker._core._polling import QueuePoller
+from pgq_sql.worker._core._poller import QueuePoller
 from pgq_sql.worker._runtime._timings import Timings
 from support.postgres.servers import ROOT
 
@@ -131,7 +131,7 @@ def test_only_an_announced_claim_defers_maintenance(queue, outcome, reason, defe
     queue.notified(outcome)
     queue.policy.request_poll(reason)
     poller = QueuePoller("q", queue.policy, Consumer(print))
-    assert poller.claim_request(1, may_finish=False, is_settling=False).is_announced is defers
+    assert poller.claim_request(1, 1, may_finish=False, is_settling=False).is_announced is defers
 
 
 def test_work_that_a_handler_may_have_added_needs_a_claim_before_the_end(queue):

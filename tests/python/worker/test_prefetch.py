@@ -7,7 +7,9 @@ import pytest
 
 from pgq_sql import Worker
 from pgq_sql.worker._core import _prefetch
+from pgq_sql.worker._core._handler_calls import HandlerCalls
 from pgq_sql.worker._core._prefetch import Prefetch
+from pgq_sql.worker._core._waiting import WaitingCalls
 from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
 from support.postgres.servers import wait_until
@@ -22,7 +24,7 @@ def after_fast_jobs(monkeypatch):
 
     def fast(self, limit, **options):
         init(self, limit, **options)
-        self._rate = 1e6
+        self.calls.per_second = 1e6
 
     monkeypatch.setattr(Prefetch, "__init__", fast)
     monkeypatch.setattr(Prefetch, "measure", lambda _: None)
@@ -41,6 +43,38 @@ def test_releases_jobs_behind_slow_handlers(client, conn, database, kind, after_
         work.go.set()
         worker.wait(acked=11)
     assert "urgent" in [job.payload for job in work.jobs[2:4]]
+
+
+@both
+@pytest.mark.usefixtures("prefetch_releases", "after_fast_jobs")
+def test_returned_jobs_keep_their_place_in_a_backlog(client, database, kind):
+    client.enqueue_many("q", list(range(300)))
+    work = Work()
+    work.go.clear()
+    with running_worker(kind, database, work, concurrency=1, prefetch=50) as worker:
+        worker.wait(released=50)
+        work.go.set()
+        worker.wait(acked=300)
+    assert max(place - job.payload for place, job in enumerate(work.jobs)) < 60
+
+
+@pytest.mark.usefixtures("prefetch_releases", "after_fast_jobs")
+def test_an_overdue_job_does_not_start_while_the_dispatcher_is_busy(client, database, monkeypatch):
+    client.enqueue_many("q", [1, 2])
+    work, overdue = Work(), HandlerCalls.unclaim_overdue
+    work.go.clear()
+
+    def stall(self):
+        if len(work.jobs) == 1 and self.start_deadline <= time.monotonic():
+            work.go.set()
+            wait_until(lambda: self.settlements, WAIT_TIMEOUT)
+            time.sleep(0.1)
+        overdue(self)
+
+    monkeypatch.setattr(HandlerCalls, "unclaim_overdue", stall)
+    with running_worker("sync", database, work, concurrency=1) as worker:
+        worker.wait(acked=2)
+    assert worker.report.released >= 1
 
 
 def test_blocked_loop_holds_one_waiting_job(client, conn, database, monkeypatch):
@@ -94,11 +128,11 @@ def test_large_payloads_reduce_prefetch(client, database, after_fast_jobs, monke
 
 
 def test_a_start_wakes_a_dispatcher_that_waits_for_room(client, database, monkeypatch):
-    init, wait, wake = Prefetch.__init__, Bell.wait, ThreadRunner.wake
+    init, wait, wake = WaitingCalls.__init__, Bell.wait, ThreadRunner.wake
     pending = []
 
-    def after_a_release(self, limit, **options):
-        init(self, limit, **options)
+    def after_a_release(self, *arguments):
+        init(self, *arguments)
         self.take_all()
 
     def start_handlers_and_wait(self, seconds):
@@ -106,7 +140,7 @@ def test_a_start_wakes_a_dispatcher_that_waits_for_room(client, database, monkey
             wake(*pending.pop()[1:])
         wait(self, seconds)
 
-    monkeypatch.setattr(Prefetch, "__init__", after_a_release)
+    monkeypatch.setattr(WaitingCalls, "__init__", after_a_release)
     monkeypatch.setattr(Bell, "wait", start_handlers_and_wait)
     monkeypatch.setattr(
         ThreadRunner, "wake", lambda *call: pending.append((threading.current_thread(), *call))

@@ -14,7 +14,15 @@ import pytest
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
 from pgq_sql.worker._core._dispatcher import Dispatcher
 from support.postgres.servers import wait_until
-from support.worker.workers import WAIT_TIMEOUT, Gate, Record, force_prefetch, running, states
+from support.worker.workers import (
+    WAIT_TIMEOUT,
+    Gate,
+    Record,
+    force_prefetch,
+    running,
+    set_timings,
+    states,
+)
 
 
 @pytest.fixture
@@ -55,22 +63,15 @@ def test_unstarted_jobs_are_released_immediately(client, conn):
 
 
 @pytest.mark.usefixtures("greedy")
-def test_unfinished_jobs_are_released_after_drain_timeout(client, conn):
-    gate, late = Gate(), threading.Event()
-
-    def slow(job):
-        gate(job)
-        # Keep running after job.lost is set.
-        assert job.lost.is_set()
-        late.wait(WAIT_TIMEOUT)
-
+def test_unfinished_jobs_are_released_after_drain_timeout(client, conn, monkeypatch):
+    set_timings(monkeypatch, thread_grace=WAIT_TIMEOUT)
+    gate = Gate()
     client.enqueue_many("q", list(range(5)))
-    worker = Worker(client, {"q": slow}, concurrency=2, drain_timeout=timedelta(seconds=0.1))
+    worker = Worker(client, {"q": gate}, concurrency=2, drain_timeout=timedelta(seconds=0.1))
     with running(worker):
         gate.wait(2)
     assert worker.report == Report(claimed=5, released=5)
     assert states(conn) == 5 * [("ready", 0)]
-    late.set()
 
 
 def test_stop_now(client, conn):
@@ -99,9 +100,11 @@ def test_exception_in_dispatcher_releases_jobs(client, conn, monkeypatch):
     client.enqueue("q")
 
     def interrupt(*_):
+        monkeypatch.undo()
         gate.wait(1)
         raise KeyboardInterrupt
 
+    set_timings(monkeypatch, thread_grace=WAIT_TIMEOUT)
     monkeypatch.setattr(Dispatcher, "_sleep", interrupt)
     with pytest.raises(KeyboardInterrupt):
         Worker(client, {"q": gate}).run()

@@ -9,11 +9,11 @@ from itertools import count
 from types import SimpleNamespace
 
 from pgq_sql import Consumer
+from pgq_sql.worker._core._allocation import Capacity
 from pgq_sql.worker._core._messages import Poll
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
 from pgq_sql.worker._runtime._timings import Timings
-from pgq_sql.worker._runtime._transaction_slots import TransactionSlots
 
 ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))
 DUE_SOON = 60.0
@@ -126,9 +126,7 @@ class SimulatedWorker:
 
     def __init__(self, server, queues, slots):
         options = SimpleNamespace(poll_interval=timedelta(seconds=5), timings=Timings())
-        self.queues = Queues(
-            dict.fromkeys(queues, Consumer(print)), options, TransactionSlots(print)
-        )
+        self.queues = Queues(dict.fromkeys(queues, Consumer(print)), options, None)
         self.free_since = 0.0
         self._server, self._free = server, slots
         self._settlements = []
@@ -146,7 +144,9 @@ class SimulatedWorker:
 
     def turn(self):
         server = self._server
-        requests = self.queues.plan(server.now, self._free, self._settlements, may_finish=False)
+        requests = self.queues.plan(
+            server.now, Capacity(self._free, self._free), self._settlements, may_finish=False
+        )
         self._settlements, self._awaits_reply = [], True
         server.counts.update(statements=1, claims=sum(one.n > 0 for one in requests))
         polls = [server.answer(one) for one in requests]
@@ -165,7 +165,7 @@ class SimulatedWorker:
         for name in self.queues:
             if self.policy(name).is_listening != (name in watched):
                 self.policy(name).set_listening(name in watched)
-        for handover in self.queues.take_handovers(has_slots=self._free > 0):
+        for handover in self.queues.take_handovers(self._free > 0, has_transactions=True):
             for other in server.receivers():
                 other.policy(handover.queue).receive_handover()
                 if handover.leaves_jobs:

@@ -96,8 +96,8 @@ class Consuming(BaseClient):
         rows = await self._rows(
             conn, "settle_and_claim", **sql_arguments("settle_and_claim", locals())
         )
-        settled = [Outcome(row[1], row[2], row[0]) for row in rows if row[0] != "claimed"]
-        return settled, [Job(*row[2:]) for row in rows[len(settled) :]]
+        settled = [Outcome(row[1], row[2], row[0]) for row in rows[: len(job_ids or ())]]
+        return settled, [Job(*row[2:]) for row in rows if row[0] == "claimed"]
 
     async def poll_queues(
         self, queues: Sequence[str], *, conn: AsyncJoinable | None = None

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple, Protocol
 
 from .._job._held_job import HeldJob
+from .._job._settlements import Settlement
 
 
 class Reports(Protocol):
@@ -38,3 +39,5 @@ class Services(NamedTuple):
     """Receives each job whose handler has returned a value after its own ack."""
     jobs_gone: Callable[[Sequence[HeldJob]], None]
     """Receives the lost jobs that are no longer live."""
+    settle_at_exit: Callable[[Sequence[Settlement]], None]
+    """Receives the settlements of the handlers that still run when the worker has stopped."""

@@ -61,6 +61,11 @@ class Withheld:
         for call in list(self._calls):
             self.send(call)
 
+    def take_all(self) -> list[Settlement]:
+        """Remove and return the settlements of all calls, without sending them."""
+        settlements, self._calls = self.settlements, {}
+        return settlements
+
     def send_due(self, now: float) -> float:
         """Send the settlements that cannot wait longer, and return the time of the next check."""
         next_check = math.inf

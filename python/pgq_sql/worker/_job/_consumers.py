@@ -10,7 +10,7 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
 from functools import partial
-from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
+from typing import Any, ClassVar, Generic, Literal, TypeAlias, TypeVar
 
 from ..._text._flags import require_booleans
 from ..._text._numbers import require_at_least, require_number
@@ -18,6 +18,9 @@ from ...errors import InvalidArgument
 from ...models import Job
 
 MAX_WEIGHT = 1_000_000
+
+Transactional: TypeAlias = Literal["none", "some", "all"]
+"""Which of a queue's tasks are transactional. A queue with some is called mixed."""
 
 H = TypeVar("H", covariant=True)
 
@@ -69,6 +72,14 @@ class ConsumerOptions:
     def _for_job(self, job: Job) -> ConsumerOptions:  # noqa: ARG002
         """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
         return self
+
+    def _is_transactional(self, task: str) -> bool:  # noqa: ARG002
+        """Return whether the jobs with this task name begin by opening a transaction."""
+        return False
+
+    def _transactional_in(self, queue: str) -> Transactional:  # noqa: ARG002
+        """Return which of the tasks that are declared for the queue do so."""
+        return "none"
 
     def _for_crash(self) -> Any:
         """Return the consumer whose `dead_letter_on` applies to the crash of a child process."""

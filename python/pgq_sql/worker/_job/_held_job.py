@@ -20,7 +20,7 @@ from ...errors import Closed, LeaseLost
 from ...models import Job
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
-from .._runtime._transaction_slots import TransactionSlots
+from .._runtime._transaction_slots import SlotRequest, TransactionSlots
 from ._claim import Claim
 from ._outcomes import checked_delay
 
@@ -167,8 +167,10 @@ class HandlerState:
     """The steps without `max_attempts` whose recorded failures this run has raised."""
     times_out_at: float = math.inf
     """The monotonic time of the handler's `timeout`. A wait for a transaction postpones it."""
+    reserved_slot: SlotRequest | None = None
+    """The slot for a transactional task's transaction, until that transaction begins."""
     waited_in_transaction: bool = False
-    """Whether the handler has waited for another job's result while it had a transaction open."""
+    """Whether the handler has waited for another job's result while it had a transaction's slot."""
     is_refused: bool = False
     """Whether the handler's last attempt to get a connection through the job has failed."""
     timed_out: bool = False

@@ -81,12 +81,16 @@ class Settlement:
     rejections: int = 0
     is_crash: bool = False
     """Whether the job has killed its child process."""
+    is_unstarted: bool = False
+    """Whether a release returns the job near the front of its queue, because it has not started."""
 
     @property
     def action(self) -> str:
         """The action in `settle_and_claim`."""
         if self.verb == "release" and self.is_postponed:
             return "postpone"
+        if self.is_unstarted:
+            return "unclaim"
         return "crash" if self.is_crash and self.verb == "retry" else self.verb
 
     @property
@@ -156,6 +160,11 @@ def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
 def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
     """Return settlements that release the jobs without using an attempt."""
     return [Settlement(job, "release") for job in jobs]
+
+
+def unclaimed(jobs: Iterable[HeldJob]) -> list[Settlement]:
+    """Like `released`, for jobs that no handler has received. They keep their place, nearly."""
+    return [Settlement(job, "release", is_unstarted=True) for job in jobs]
 
 
 def conclude(settlement: Settlement, response: str) -> str | None:

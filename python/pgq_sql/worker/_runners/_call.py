@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, Protocol
 from .._job._consumers import AnyConsumer
 from .._job._held_job import HeldJob
 from .._job._settlements import Settlement
+from .._runtime._timings import Timings
 from .._runtime._watchdog import Watchdog
 
 
@@ -38,6 +39,12 @@ class HandlerCall:
     jobs: Sequence[HeldJob]
     consumer_name: str = ""
     """The queue name or pattern under which a child process finds the consumer."""
+    is_transactional: bool = False
+    """Whether the call needs one of the worker's transactions in order to start."""
+    number: int = 0
+    """The position in the order of the claims."""
+    start_by: float = math.inf
+    """The monotonic time after which the call is returned instead of started."""
     state: CallState = UNSETTLED
     started_at: float | None = None
     """The monotonic time of the handler's start. It is reset when the run time is recorded."""
@@ -78,8 +85,11 @@ class RunnerEvents(Protocol):
     def removing_slot(self) -> None:
         """Report that `slots` is about to decrease, until a child is replaced or can connect."""
 
+    def startable(self) -> int:
+        """Return the number of waiting calls that may start now."""
+
     def start_next(self) -> HandlerCall | None:
-        """Return the next waiting call, if any. The runner must call its handler at once."""
+        """Return the next such call, if any. The runner must call its handler at once."""
 
     def waiting(self, call: HandlerCall, blocks_loop: bool) -> None:
         """Report that the call's handler has polled for another job's result."""
@@ -103,6 +113,10 @@ class Runner(Protocol):
     @property
     def slots(self) -> int:
         """The number of handlers that can run at a time."""
+        ...
+
+    def grace(self, timings: Timings) -> float:
+        """Return the seconds for which a stopping worker waits for a cancelled handler."""
         ...
 
     def wake(self, count: int) -> None:

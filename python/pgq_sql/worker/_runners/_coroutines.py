@@ -14,6 +14,7 @@ from typing import Any, Self
 from ...errors import InvalidState
 from .._job._execute import async_execute
 from .._runtime._failures import ended_by, log_error
+from .._runtime._timings import Timings
 from ._call import HandlerCall, HostHooks, RunnerEvents
 from ._context import current_call, reporting_waits
 
@@ -38,7 +39,10 @@ class AsyncRunner:
         self._stopped_at = math.inf
         self.loop_stopped = False
         """True while the loop is closed, or has not run for `MAX_LOOP_PAUSE`."""
-        self._wanted = 0
+        self._cancelled_at = math.inf
+        """The monotonic time at which the worker last cancelled a handler."""
+        self._starting = 0
+        """The number of tasks that have not taken their call yet."""
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
         # The tasks that are running a handler, including abandoned ones.
@@ -52,8 +56,11 @@ class AsyncRunner:
         events.watchdog.wake_by(time.monotonic() + LOOP_CHECK_INTERVAL)
         return self
 
-    def wake(self, count: int) -> None:
-        self._call_in_loop(self._start_tasks, count)
+    def grace(self, timings: Timings) -> float:
+        return timings.cancel_timeout
+
+    def wake(self, count: int) -> None:  # noqa: ARG002
+        self._call_in_loop(self._start_tasks)
 
     def inform_handlers(self) -> None:
         """Do nothing: the handlers share that state with the worker."""
@@ -77,9 +84,10 @@ class AsyncRunner:
             self._running[task].cancelled = True
             raise asyncio.CancelledError
 
-    async def wait_closed(self, timeout: float) -> None:
-        """Wait up to `timeout` seconds for the remaining tasks."""
-        self._wanted = 0
+    async def wait_closed(self, timings: Timings) -> None:
+        """Wait for the remaining tasks, as far as the dispatcher has not waited for them."""
+        waited = max(time.monotonic() - self._cancelled_at, 0)
+        timeout = max(self.grace(timings) - waited, timings.thread_grace)
         if tasks := self._tasks.union(self._running):
             await asyncio.wait(tasks, timeout=timeout)
 
@@ -112,13 +120,19 @@ class AsyncRunner:
         with suppress(RuntimeError):
             self._loop.call_soon_threadsafe(function, *arguments)
 
-    def _start_tasks(self, count: int = 0) -> None:
-        self._wanted += count
-        while self._wanted and len(self._tasks) < self.slots:
-            self._wanted -= 1
+    def _start_tasks(self) -> None:
+        for _ in range(
+            min(self.slots - len(self._tasks), self._events.startable() - self._starting)
+        ):
+            self._starting += 1
             task = self._loop.create_task(self._run_next(), context=self._context.copy())
             self._tasks.add(task)
-            task.add_done_callback(self._free_slot)
+            task.add_done_callback(self._task_ended)
+
+    def _task_ended(self, task: asyncio.Task[Any]) -> None:
+        # A task that has begun handles its cancellation, so this one has taken no call.
+        self._starting -= task.cancelled()
+        self._free_slot(task)
 
     def _free_slot(self, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)
@@ -126,10 +140,11 @@ class AsyncRunner:
 
     def _cancel(self, call: HandlerCall) -> None:
         if call.executor is not None and not call.cancelled:
-            call.cancelled = True
+            call.cancelled, self._cancelled_at = True, time.monotonic()
             call.executor.cancel()
 
     async def _run_next(self) -> None:
+        self._starting -= 1
         task = asyncio.current_task()
         if task is None or (call := self._events.start_next()) is None:
             return

@@ -10,6 +10,7 @@ from functools import partial
 
 from .._job._execute import execute
 from .._runtime._failures import new_thread
+from .._runtime._timings import Timings
 from ._call import ABANDONED, HandlerCall, HostHooks, RunnerEvents
 from ._context import current_call, reporting_waits
 
@@ -28,6 +29,9 @@ class ThreadRunner:
         self._threads: set[threading.Thread] = set()
         for _ in range(slots):
             self._add_thread()
+
+    def grace(self, timings: Timings) -> float:
+        return timings.thread_grace
 
     def wake(self, count: int) -> None:
         for _ in range(min(count, self.slots - self._wakeups.qsize())):

@@ -26,7 +26,10 @@ class Timings:
     short_deferral: float = 0.05
     """The time between the claims that follow notifications of delayed or dependent jobs."""
     max_prefetch_wait: float = 0.5
-    """The time after which the worker releases a job that has not started."""
+    """The time after which the worker returns a job that has not started."""
+    mixed_queue_pause: float = 1.0
+    """After a job was returned for lack of a transaction, the time for which its queue is claimed
+    only for free transactions. Other workers can take the job meanwhile."""
     settle_interval: float = 0.05
     """The time for which the settlements of child processes collect while prefetched jobs wait.
     A call costs the server far more than one further job in it."""
@@ -40,6 +43,9 @@ class Timings:
     job or tree can finish in it."""
     lost_grace: float = 10.0
     """The time for which a handler can continue after losing its job, before that is reported."""
+    thread_grace: float = 0.2
+    """The wait of a stopping worker for threads to notice `job.lost`. Most do not check it, and
+    the wait delays the exit that releases their jobs."""
     cancel_timeout: float = 3.0
     """The wait of a stopping worker for cancelled coroutines. With the default drain, it must end
     within the 30 s for which Kubernetes waits."""

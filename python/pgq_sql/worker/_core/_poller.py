@@ -1,0 +1,106 @@
+"""One queue of a worker: when it is due, and the request of its next poll."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from .._job._consumers import AnyConsumer, Transactional
+from .._job._settlements import Settlement
+from .._runners._call import HandlerCall
+from ._messages import SMALL_CLAIM, ClaimRequest
+from ._poll_policy import BUSY, LIGHT, NOTIFICATIONS, SETTLING, Outcome, PollPolicy
+
+MAX_CLAIM_SIZE = 1000
+"""The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
+
+
+@dataclass(slots=True, eq=False)
+class QueuePoller:
+    """A queue of a worker."""
+
+    name: str
+    policy: PollPolicy
+    consumer: AnyConsumer
+    consumer_name: str = ""
+    """The name or pattern through which the worker serves the queue."""
+    awaits_transaction: Callable[[str], bool] = lambda _: False
+    """Returns whether a running handler of the named queue is waiting for a transaction."""
+    transactional: Transactional = "none"
+    """Which of the queue's jobs need one of the worker's transactions in order to start."""
+    waiting_transactional: int = 0
+    """The number of such jobs that have not started."""
+    plain_claim_at: float = -math.inf
+    """The monotonic time until which a mixed queue is claimed only for free transactions."""
+    is_served: bool = True
+    """False if no pattern matches the queue any longer. It stays until its calls have ended."""
+    running: int = 0
+    """The number of handler calls that are running or waiting to start."""
+    locked_claims: int = 0
+    """The number of consecutive claims that have met a lock, for the log."""
+    failure_logged: bool = False
+    empty_outcome: Outcome = "poll"
+    """The answer while no job is due. Only a claim learns whether the queue notifies."""
+
+    @property
+    def capacity(self) -> float:
+        """The number of additional handler calls that the consumer's limit allows."""
+        if self.awaits_transaction(self.name):
+            # Further jobs could wait too, and would then start together despite a rate limit.
+            return 0
+        limit = self.consumer.limit if self.is_served else 0
+        return math.inf if limit is None else limit - self.running
+
+    def is_due(self, now: float, settlements: Sequence[Settlement]) -> bool:
+        """Return whether to poll now, when the worker is about to send these settlements."""
+        policy = self.policy
+        if policy.poll_at() <= now:
+            return True
+        # With settlements, a claim needs no round trip of its own, so it may come early.
+        if not settlements or now < policy.yields_until:
+            return False
+        if not policy.answer.has_jobs:
+            # The end of a job frees a place under the queue's max_running.
+            is_blocked = policy.answer.outcome == "blocked"
+            return is_blocked and any(one.job.queue == self.name for one in settlements)
+        return policy.state is not LIGHT or any(map(_may_free_a_job, settlements))
+
+    def classify(self, calls: Sequence[HandlerCall]) -> None:
+        """Mark the calls of transactional tasks. A producer can put any task in any queue."""
+        for call in calls:
+            call.is_transactional = self.consumer._is_transactional(call.jobs[0]._state.task)
+            if self.transactional == ("none" if call.is_transactional else "all"):
+                self.transactional = "some"
+
+    def check_request(self) -> ClaimRequest:
+        """Begin a poll that only asks `poll_queues` for work."""
+        return ClaimRequest(self.name, self.consumer, 0, True, reasons=self.policy.begin_poll())
+
+    def claim_request(
+        self, calls: int, at_once: int, may_finish: bool, is_settling: bool
+    ) -> ClaimRequest:
+        """Begin a claim for up to `calls` handler calls, of which `at_once` need not wait."""
+        n = min(calls * self.consumer.size, MAX_CLAIM_SIZE)
+        policy, previous = self.policy, self.policy.answer
+        if is_settling:
+            policy.request_poll(SETTLING)
+        reasons = policy.begin_poll()
+        if policy.expects_notification and self.consumer.size == 1:
+            n = min(n, SMALL_CLAIM)  # the server then need not measure the jobs first
+        return ClaimRequest(
+            self.name,
+            self.consumer,
+            n,
+            prefetch=max(n - at_once * self.consumer.size, 0),
+            was_empty=not previous.has_jobs,
+            # A worker that may finish must learn whether an empty claim has stopped at its budget.
+            has_backlog=previous.is_full and policy.state is BUSY and not may_finish,
+            is_announced=policy.expects_notification and bool(reasons & NOTIFICATIONS),
+            reasons=reasons,
+        )
+
+
+def _may_free_a_job(settlement: Settlement) -> bool:
+    job = settlement.job
+    return settlement.verb != "ack" or job.group_key is not None or job.parent_id is not None
