@@ -40,8 +40,9 @@ class TaskConsumer(Consumer[Any], Rebuildable):
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
 
-    def _is_transactional(self, task: str) -> bool:
-        return isinstance(self.tasks.get(task), TransactionalTask)
+    def _transactional_tasks(self) -> frozenset[str]:
+        tasks = self.tasks.items()
+        return frozenset(name for name, task in tasks if isinstance(task, TransactionalTask))
 
     def _transactional_in(self, queue: str) -> Transactional:
         # A queue that no task names, such as the match of a pattern, can receive any of them.

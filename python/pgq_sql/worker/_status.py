@@ -14,11 +14,12 @@ class Report:
     retried: int = 0
     dead: int = 0
     released: int = 0
-    """Released without using an attempt: snoozed, in a paused group, or unfinished at a stop."""
+    """Released without using an attempt: snoozed, paused, not started, or unfinished at a stop."""
     lost: int = 0
     """Ended by another session or by lease expiry, or rejected each time it was settled."""
     left: int = 0
-    """Not settled when the worker stopped. These jobs stay claimed until their leases expire."""
+    """Not settled when the worker stopped. These jobs stay claimed until their leases expire. Those
+    whose handlers have outlasted the drain are settled earlier if the program exits."""
     cancelled: int = 0
     """Failed or released after a newer job had taken the dedup key, and therefore not run again."""
 

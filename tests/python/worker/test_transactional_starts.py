@@ -145,7 +145,7 @@ def test_the_other_jobs_are_left_to_other_workers(app, conn):
 def test_the_limit_is_counted_across_queues(client, conn):
     app = App(client, "threads", "other")
     second = app.tasks.task("second", queue="second", transactional=True)(
-        lambda conn, name: app.work(name)
+        lambda _conn, name: app.work(name)
     )
     app.tasks.create_queues()
     app.add(app.book, "a", 5)

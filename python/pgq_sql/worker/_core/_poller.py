@@ -6,10 +6,10 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from .._job._consumers import AnyConsumer, Transactional
+from .._job._consumers import AnyConsumer, BatchConsumer, Transactional
 from .._job._settlements import Settlement
 from .._runners._call import HandlerCall
-from ._messages import SMALL_CLAIM, ClaimRequest
+from ._messages import SMALL_CLAIM, ClaimRequest, Poll
 from ._poll_policy import BUSY, LIGHT, NOTIFICATIONS, SETTLING, Outcome, PollPolicy
 
 MAX_CLAIM_SIZE = 1000
@@ -27,8 +27,10 @@ class QueuePoller:
     """The name or pattern through which the worker serves the queue."""
     awaits_transaction: Callable[[str], bool] = lambda _: False
     """Returns whether a running handler of the named queue is waiting for a transaction."""
+    transactional_tasks: frozenset[str] = frozenset()
+    """The tasks that need one of the worker's transactions in order to start."""
     transactional: Transactional = "none"
-    """Which of the queue's jobs need one of the worker's transactions in order to start."""
+    """Which of the queue's jobs belong to such tasks."""
     waiting_transactional: int = 0
     """The number of such jobs that have not started."""
     plain_claim_at: float = -math.inf
@@ -66,12 +68,23 @@ class QueuePoller:
             return is_blocked and any(one.job.queue == self.name for one in settlements)
         return policy.state is not LIGHT or any(map(_may_free_a_job, settlements))
 
-    def classify(self, calls: Sequence[HandlerCall]) -> None:
-        """Mark the calls of transactional tasks. A producer can put any task in any queue."""
-        for call in calls:
-            call.is_transactional = self.consumer._is_transactional(call.jobs[0]._state.task)
-            if self.transactional == ("none" if call.is_transactional else "all"):
+    def calls_for(self, poll: Poll) -> list[HandlerCall]:
+        """Return the handler calls for the jobs of a claim."""
+        consumer, name = poll.request.consumer, self.consumer_name
+        if isinstance(consumer, BatchConsumer):
+            return [
+                HandlerCall(consumer, batch[start : start + consumer.size], name)
+                for batch in poll.batches
+                for start in range(0, len(batch), consumer.size)
+            ]
+        tasks = self.transactional_tasks
+        calls = [HandlerCall(consumer, (job,), name, job._state.task in tasks) for job in poll.jobs]
+        if tasks and self.transactional != "some":
+            # A producer can put any task in any queue.
+            unexpected = self.transactional == "none"
+            if unexpected in [call.is_transactional for call in calls]:
                 self.transactional = "some"
+        return calls
 
     def check_request(self) -> ClaimRequest:
         """Begin a poll that only asks `poll_queues` for work."""

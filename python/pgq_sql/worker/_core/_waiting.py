@@ -5,7 +5,8 @@ from __future__ import annotations
 import itertools
 import math
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 
 from .._job._transaction_wait import slot_request
 from .._runners._call import HandlerCall
@@ -15,18 +16,11 @@ from ._poller import QueuePoller
 from ._prefetch import Prefetch
 
 
-def has_last_attempt(call: HandlerCall) -> bool:
-    """Return whether a crash would dead-letter one of the call's jobs."""
-    for job in call.jobs:  # noqa: SIM110 (a generator is slower, and this runs for each job)
-        if job.attempt >= job.max_attempts:
-            return True
-    return False
-
-
 class WaitingCalls:
     """The calls start in claim order, but those that lack a transaction do not delay the others.
 
-    Callers hold the lock of `HandlerCalls`. `idle` is the number of slots without a running call.
+    Callers hold the lock of `HandlerCalls`, unless a method says otherwise. `idle` is the number of
+    slots without a running call.
     """
 
     def __init__(self, transactions: TransactionSlots, prefetch: Prefetch, max_wait: float) -> None:
@@ -54,7 +48,7 @@ class WaitingCalls:
     @property
     def room(self) -> float:
         """The number of additional calls that the window allows."""
-        return self._window - len(self)
+        return self._window - len(self._admitted) - len(self._plain) - len(self.transactional)
 
     def wanted(self, idle: int) -> int:
         """Return the number of calls to claim, including prefetch."""
@@ -77,7 +71,7 @@ class WaitingCalls:
     def _has_late_call(self, now: float) -> bool:
         """Return whether a call that could start has used up half of its wait."""
         lines = [self._plain, self.transactional] if self._transactions.free else [self._plain]
-        return any(line and line[0].start_by - now < self._max_wait / 2 for line in lines)
+        return min(map(_deadline, lines)) - now < self._max_wait / 2
 
     def capacity(self, idle: int, wanted: int, now: float, *, is_sending: bool) -> Capacity:
         """Return what the worker can claim for. `is_sending` says that a call is due anyway."""
@@ -109,20 +103,24 @@ class WaitingCalls:
         self._owed_transactional = sum(owed.values()) - self._owed_plain
         self.owes, self.is_holding = bool(owed), bool(owed) and may_hold
 
+    def stamp(self, calls: Sequence[HandlerCall], now: float) -> None:
+        """Give the calls of a claim their order and their deadline. This needs no lock."""
+        start_by = now + self._max_wait
+        for call, number in zip(calls, self._numbers, strict=False):
+            call.start_by, call.number = start_by, number
+
     def add(
-        self, calls: Sequence[HandlerCall], idle: int, now: float, *, at_once: bool
+        self, calls: Sequence[HandlerCall], last: Collection[HandlerCall], idle: int, at_once: bool
     ) -> list[HandlerCall]:
         """Add the calls of a claim, and return those that can neither start nor wait.
 
-        With `at_once`, they were claimed for idle slots, and so precede the prefetched calls. A
-        last attempt always does, because a crash would dead-letter it while it waits.
+        With `at_once`, they were claimed for idle slots, and so precede the prefetched calls. Those
+        with a `last` attempt always do, because a crash would dead-letter it while it waits.
         """
-        last = set(filter(has_last_attempt, calls))
         if last and len(calls) <= idle - len(self):
             at_once = True  # there is no need to change their order
-        start_by, refused = now + self._max_wait, []
+        refused = []
         for call in calls:
-            call.start_by, call.number = start_by, next(self._numbers)
             is_last = call in last
             if (at_once or is_last) and len(self._admitted) < idle and self._reserve(call):
                 self._admitted.append(call)
@@ -133,39 +131,54 @@ class WaitingCalls:
         return refused
 
     def startable(self, idle: int, now: float) -> int:
-        """Return the number of calls that `take` would return one after another."""
-        admitted, plain, transactional = (
-            len(line) if _is_in_time(line, now) else 0 for line in self._lines
-        )
-        if transactional:
-            transactional = min(transactional, self._spare_transactions())
-        return admitted + max(min(plain + transactional, self._spare_slots(idle) - admitted), 0)
+        """Return how many calls `take` would return one after another. This needs no lock."""
+        count = len(self._plain) if _is_in_time(self._plain, now) else 0
+        if self.transactional and _is_in_time(self.transactional, now):
+            count += min(len(self.transactional), self._spare_transactions())
+        admitted = len(self._admitted) if self._admitted and _is_in_time(self._admitted, now) else 0
+        if self.is_holding:
+            count = max(min(count, self._spare_slots(idle) - admitted), 0)
+        return admitted + count
+
+    def take_plain(self, now: float) -> HandlerCall | None:
+        """Like `take` while only plain calls wait, and otherwise return None. This needs no lock.
+
+        Handler threads that contend for the lock run up to a third fewer quick jobs.
+        """
+        if self._admitted or self.transactional or self.owes:
+            return None
+        return self._pop(self._plain, now)
 
     def take(self, idle: int, now: float) -> HandlerCall | None:
         """Remove and return the next call that may start, with its transaction reserved."""
-        if _is_in_time(self._admitted, now):
-            line = self._admitted
-        elif self.is_holding and self._spare_slots(idle) <= 0:
+        if self._admitted and (call := self._pop(self._admitted, now)):
+            return call
+        if self.is_holding and self._spare_slots(idle) <= 0:
             return None
-        elif self.transactional and self._begins_transactional(now):
-            line = self.transactional
-        elif _is_in_time(self._plain, now):
-            line = self._plain
-        else:
+        if self.transactional and self._begins_transactional(now):
+            return self._pop(self.transactional, now)
+        return self._pop(self._plain, now)
+
+    def _pop(self, line: deque[HandlerCall], now: float) -> HandlerCall | None:
+        try:
+            # An overdue call never starts, even while the dispatcher is too busy to return it.
+            if now >= line[0].start_by:
+                return None
+            call = line.popleft()
+        except IndexError:
             return None
         self._window += 1
-        return line.popleft()
+        return call
 
     def _begins_transactional(self, now: float) -> bool:
         """Return whether the first transactional call is next, and if so reserve its slot."""
         call = self.transactional[0]
-        if _is_in_time(self._plain, now) and self._plain[0].number < call.number:
-            return False
+        with suppress(IndexError):
+            if (other := self._plain[0]).number < call.number and now < other.start_by:
+                return False
         return now < call.start_by and self._spare_transactions() > 0 and self._reserve(call)
 
     def _spare_slots(self, idle: int) -> int:
-        if not self.is_holding:
-            return idle
         # A slot would be held in vain while its call has no transaction.
         held = self._owed_transactional and min(self._owed_transactional, self._transactions.free)
         return idle - self._owed_plain - held
@@ -187,15 +200,15 @@ class WaitingCalls:
 
     @property
     def deadline(self) -> float:
-        """The monotonic time by which the first call must start."""
-        return min([line[0].start_by for line in self._lines if line], default=math.inf)
+        """The monotonic time by which the first call must start. This needs no lock."""
+        return min(map(_deadline, self._lines))
 
     def take_overdue(self, now: float) -> list[HandlerCall]:
         """Remove and return the overdue calls, and the others that wait for the same thing."""
         if now < self.deadline:
-            return []
-        others = (line for line in (self._admitted, self._plain) if line)
-        if self._spare_transactions() or not all(_is_in_time(line, now) for line in others):
+            return []  # they have just started
+        others = min(_deadline(self._admitted), _deadline(self._plain))
+        if others <= now or self._spare_transactions():
             return self.take_all()
         self._prefetch.transactional.reset()
         calls = list(self.transactional)
@@ -204,15 +217,23 @@ class WaitingCalls:
 
     def take_all(self) -> list[HandlerCall]:
         """Remove and return all calls, because the handlers cannot start them."""
-        calls = [call for line in self._lines for call in line]
+        calls = []
         for line in self._lines:
-            line.clear()
+            with suppress(IndexError):
+                while True:  # `take_plain` may be removing calls too
+                    calls.append(line.popleft())
         for rate in self._prefetch.rates:
             rate.reset()
         self._window = 1
         return calls
 
 
+def _deadline(line: deque[HandlerCall]) -> float:
+    try:
+        return line[0].start_by
+    except IndexError:
+        return math.inf
+
+
 def _is_in_time(line: deque[HandlerCall], now: float) -> bool:
-    """An overdue call never starts, even while the dispatcher is too busy to return it."""
-    return bool(line) and now < line[0].start_by
+    return now < _deadline(line)

@@ -41,7 +41,8 @@ class ConsumerOptions:
     second later, the thread stops counting against `limit` and `concurrency`.
 
     The job stays running until the handler has ended, for at most ten times the timeout. That wait
-    also ends with the worker's drain, and shortly before the job's `max_run_time`.
+    also ends shortly before the job's `max_run_time`. If the worker stops first, the timeout is
+    recorded when the program exits, unless the lease has expired by then.
     """
     dead_letter_on: tuple[type[BaseException], ...] = ()
     """Exception types that dead-letter the job instead of retrying it."""
@@ -73,12 +74,12 @@ class ConsumerOptions:
         """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
         return self
 
-    def _is_transactional(self, task: str) -> bool:  # noqa: ARG002
-        """Return whether the jobs with this task name begin by opening a transaction."""
-        return False
+    def _transactional_tasks(self) -> frozenset[str]:
+        """Return the names of the tasks that run in a transaction of the worker."""
+        return frozenset()
 
     def _transactional_in(self, queue: str) -> Transactional:  # noqa: ARG002
-        """Return which of the tasks that are declared for the queue do so."""
+        """Return which of the tasks that are declared for the queue are among those."""
         return "none"
 
     def _for_crash(self) -> Any:
