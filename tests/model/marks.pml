@@ -13,7 +13,7 @@
  *     _advance_heads
  *   `maintainer` advances the tail: _sweep_lane
  *   `can_be_locked`: claim, ack
- *   `unclaimer`: _unclaim. Without a ready job, that function is a `producer`.
+ *   `unclaimer`: _unclaim
  */
 #define JOBS 2                         /* one producer per job */
 #define LAST 2                         /* the bucket in which the clock stops */
@@ -128,7 +128,7 @@ end:
   od
 }
 
-/* Returns a running job to a position after the other job, which is ready. */
+/* Returns a running job after the other one, which is ready. Otherwise it acts as a producer. */
 active proctype unclaimer() {
   byte i, j, run_at;
 

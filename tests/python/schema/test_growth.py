@@ -64,7 +64,9 @@ BACKGROUND = [
     "insert into passed_over (queue_id, group_key) select id, 'g' from queue where name ~ '^o'",
     f"select enqueue_many('q', {ONES.format('2 * {size}')}, array_fill(1, array[2 * {{size}}]))",
     f"{FAIL} from claim('q', 'w', 2 * {{size}})",
+    # These are not due at second 1. A sweep examines the groups only if 1,000 jobs are due.
     f"""select enqueue_many('q', {ONES.format("2 * {size}")},
+        delays => array_fill(interval '1 ms', array[2 * {{size}}]),
         group_keys => array(select generate_series(1, 2 * {{size}})::text))""",
 ]
 

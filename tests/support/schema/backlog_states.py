@@ -143,6 +143,9 @@ STATES = {
             in_groups(groups="({size} / 2)"),
             START_ONE_OF_EACH,
             PARK_ALL,
+            # The claims that start and park the jobs would also move the head past them.
+            clock(1),
+            "select _advance_heads(id) from queue where name = 'q'",
             "select alter_queue('q', group_limit => 2)",
             # A claim counts up to 10,000 of these rows, so both sizes need more.
             "insert into passed_over select p.* from passed_over p, generate_series(1, 5)",
