@@ -850,11 +850,9 @@ set local pgq_install.added_relations = '{
 {declared_schedule,291d7109a6d0b2988bc769c044aa27e6}, {dedup,e6b4034e42c98ffc40632daafd582462},
 {dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {discarded_job,34ff5860d9fddfede41fee59d8c08304},
 {done_job,0db58fe07e06cbf60c14ca1ec479c4c8}, {done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
-{done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
 {done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
 {dormant_schedules,01db1f9304cfd569f5c94eb561fbb02b}, {epoch,f13ebe6408fb043f6dbd8f1c820e7f40},
 {failure_hook,86e9eb242d092ba06eaa7ca02e061711}, {follow_up,4b8047672119c9ac311c3665cbec92e6},
-{given_retry_limit,3a15cc81d9dcf76cdc1bf6729e0c4a66},
 {group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
 {group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
 {group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,9011c8edc4052c1ca934267982800a4c},
@@ -888,7 +886,6 @@ set local pgq_install.added_relations = '{
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db},
 {schedule_report,6451f2545ba5ddf0bbaf03291c27d5b5}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
-{starts_known_from,9cc7e56b03126727bdd5a43f53900380},
 {step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopped_attempt,c01dcaff3d6ccb772b529ce1b526ec18},
 {stopping_lease,588ce966ab4671f30fa57ee2429a2a4b}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
 {subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
@@ -1528,15 +1525,6 @@ comment on table custom_lease is
 comment on column custom_lease.queue_id is 'Id of the queue.';
 comment on column custom_lease.ends_from is 'Start of the period, inclusive.';
 comment on column custom_lease.ends_until is 'End of the period, inclusive.';
-
--- starts_known_from: the Unix time, in seconds, of the upgrade to release 0003, plus one minute. It
--- is unset if the installation had no queue then.
---
--- Retired in release 0013. Only calls of release 0012 and the upgrade from it read the sequence.
-create sequence starts_known_from;
-
-comment on sequence starts_known_from is
-  'From when the start of an attempt follows from its lease. Set by the upgrade to release 0003.';
 
 -- job_error: the first and the latest failed attempts of each job.
 --
@@ -2327,19 +2315,6 @@ begin
 end
 $$;
 
--- done_job_legacy: the parent of the daily history tables of release 0001, whose rows the upgrade
--- moves to done_job.
---
--- Retired in release 0013. Calls of release 0012 still use it. The view done_jobs reads it for
--- snapshots from before the move, and on a subscriber whose publisher is not upgraded yet.
---
--- The release that drops it must first call _move_legacy_history, and must refuse to drop a child
--- that still has rows, as on such a subscriber.
-create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
-analyze done_job_legacy;
-
-comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
-
 -- schedule: recurring jobs, one row per schedule.
 --
 -- The transaction that enqueues a tick's job also advances tick_at, under the row lock. A tick
@@ -2598,17 +2573,6 @@ create table queue_pause (
 comment on table queue_pause is 'Pauses of queues that have an end. Written by pause_queue_until.';
 comment on column queue_pause.queue_id is 'Id of the queue.';
 comment on column queue_pause.until is 'End of the pause.';
-
--- given_retry_limit: a table that only the functions of release 0012 use.
---
--- It remains for their calls that run during an upgrade, and for a downgrade.
-create table given_retry_limit (
-  version bigint primary key
-);
-
-comment on table given_retry_limit is
-  'Versions of queue settings whose retry_max_delay was given as 5 minutes before release 0013.';
-comment on column given_retry_limit.version is 'Version in table queue.';
 
 -- death_count: how many jobs have died in each queue, whatever has become of them since.
 --
@@ -25003,8 +24967,6 @@ comment on column dead_jobs.headers is 'Headers set by the producer.';
 comment on column dead_jobs.payload is 'Payload set by the producer.';
 
 -- done_jobs: acked and cancelled jobs that had keep_done.
---
--- done_job_legacy.sql says why the view reads that table.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -25029,7 +24991,7 @@ select
   d.progress,
   d.headers,
   d.payload
-from (table done_job union all table done_job_legacy) d
+from done_job d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
@@ -39395,8 +39357,6 @@ as $$
       '(id, keep_until)'),
     ('done_job_expiry_day', 'done_job_expiring', 'plain',
       '(((keep_until at time zone ''UTC'')::date))'),
-    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
-      '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
     ('failure_hook_pkey', 'failure_hook', 'primary',
@@ -39411,8 +39371,6 @@ as $$
       '(letter_id) where letter_id is not null'),
     ('follow_up_lost', 'follow_up', 'plain',
       '(died_at) where follow_up_id is null'),
-    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
-      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',
@@ -39562,48 +39520,6 @@ as $$
 $$;
 
 comment on function _expected_indexes is 'Private: returns the indexes and primary keys that the release declares.';
-
--- _drop_legacy_tables: drops the children of done_job_legacy, after _move_legacy_history.
---
--- Locks:  done_job_legacy and its children, exclusively, if it has any. If they stay in use for
---         100 ms, they are left for repair or the next migration.
--- Raises: nothing.
--- Notes:  Retired in release 0013.
---         Readers of history wait for the lock, so this is the last step of a migration.
-create or replace function _drop_legacy_tables()
-returns void
-language plpgsql
-volatile
-set search_path from current
-set lock_timeout = '100 ms'
-as $$
-declare
-  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
-  -- whose snapshots have the deleted rows and not their copies.
-  rows_are_unused constant boolean := _is_read_committed()
-    and current_setting('pgq_install.committed', true) is distinct from '0012';
-  part regclass;
-begin
-  for part in
-    select i.inhrelid::regclass from pg_inherits i
-    where i.inhparent = 'done_job_legacy'::regclass
-      and not _is_subscriber()
-      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
-  loop
-    -- Readers lock the parent first, so none can then be waiting for a child.
-    lock table only done_job_legacy in access exclusive mode;
-    begin
-      execute format('drop table %s', part);
-    exception when dependent_objects_still_exist then
-      null;
-    end;
-  end loop;
-exception when lock_not_available or deadlock_detected then
-  null;
-end
-$$;
-
-comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
 -- their hashes for doctor. It also completes the schema's comment.
@@ -39837,37 +39753,9 @@ Example:
   select pgq_sql.repair();
 $comment$;
 
--- _move_legacy_history: moves the unexpired rows of done_job_legacy to done_job, and deletes the
--- others.
---
--- Locks:  those rows.
--- Raises: nothing.
--- Notes:  Retired in release 0013.
---         Unlike TRUNCATE, DELETE blocks no reader, and older snapshots still see each job once.
---         A subscriber receives the move from its publisher. If it takes over before that, repair
---         moves its rows. If it has not subscribed to the children, it receives only the copies.
-create or replace function _move_legacy_history()
-returns void
-language plpgsql
-volatile
-set search_path from current
-set jit = off
-as $$
-begin
-  if _is_subscriber() then
-    return;
-  end if;
-  with moved as (delete from done_job_legacy d where true returning d.*)
-  insert into done_job select * from moved m where m.keep_until > (select _now())
-  on conflict do nothing;
-end
-$$;
-
-comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
-
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
--- Locks:  as _sync_access_grants, _move_legacy_history and _drop_legacy_tables.
+-- Locks:  as _sync_access_grants.
 -- Raises: nothing.
 -- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
 --         kept, so that doctor still reports a changed function.
@@ -39885,8 +39773,6 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
-  perform _move_legacy_history();
-  perform _drop_legacy_tables();
 end
 $$;
 
@@ -39926,7 +39812,7 @@ comment on function _schema_comment is 'Private: returns the comment of the sche
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
---         Partitions and children have the class of their parent. A test fails for a relation that
+--         Partitions have the class of their parent. A test fails for a relation that
 --         is missing here.
 --         lane is logged because only create_queue adds the lane of priority 0, and a lane without
 --         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id of a job
@@ -39943,7 +39829,7 @@ as $$
     from (
       values
         ('jobs', array[
-          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
@@ -39955,8 +39841,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
+          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause',
+          'death_count', 'task_minute', 'queue_pause', 'declared_schedule',
           'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
@@ -51546,6 +51432,39 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 set local check_function_bodies = off;
 
+create or replace function _drop_legacy_tables()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '100 ms'
+as $$
+declare
+  -- Above READ COMMITTED, the move can have missed rows. In an upgrade from 0012, calls are running
+  -- whose snapshots have the deleted rows and not their copies.
+  rows_are_unused constant boolean := _is_read_committed()
+    and current_setting('pgq_install.committed', true) is distinct from '0012';
+  part regclass;
+begin
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_legacy'::regclass
+      and not _is_subscriber()
+      and (rows_are_unused or pg_relation_size(i.inhrelid) = 0)
+  loop
+    -- Readers lock the parent first, so none can then be waiting for a child.
+    lock table only done_job_legacy in access exclusive mode;
+    begin
+      execute format('drop table %s', part);
+    exception when dependent_objects_still_exist then
+      null;
+    end;
+  end loop;
+exception when lock_not_available or deadlock_detected then
+  null;
+end
+$$;
+
 create or replace function _spread_clock(clock timestamptz, n integer)
 returns timestamptz[]
 language sql
@@ -51553,7 +51472,28 @@ stable
 return array(
   select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
 
+create or replace function _move_legacy_history()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  with moved as (delete from done_job_legacy d where true returning d.*)
+  insert into done_job select * from moved m where m.keep_until > (select _now())
+  on conflict do nothing;
+end
+$$;
+
+comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
+
+comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -244,10 +244,12 @@ def retired_functions(root: Path, text: str) -> Iterator[str]:
 def _changes(root: Path, text: str) -> Iterable[str]:
     """Return the definitions in `text` that differ from those of the previous release."""
     folder, old = _folders(root)[-1], _previous(root)
-    changes = _definitions.difference(old, _definitions.parse(text))
+    new = _definitions.parse(text)
+    changes = _definitions.difference(old, new)
     # Replacing a view or a comment locks the relation. Only _lock_for_migration limits that wait.
-    relations = _relations(changes) & _relations(old)
-    for name in ("up", "down"):
+    changed = _relations(changes) & _relations(old)
+    # A downgrade cannot lock the relations that the upgrade has dropped.
+    for name, relations in ("up", changed), ("down", changed & _relations(new)):
         step, path = folder / f"{name}.sql", f"{RELEASES}/{folder.name}/{name}.sql"
         if not step.exists():
             raise BuildError(f"{path} is missing: write the step {name} of the tables")

@@ -18,14 +18,14 @@ from pgq_sql._schema import _definitions, _objects
 PAGE = build_sql.ROOT / "docs" / "internals" / "tables.md"
 
 FEATURES = {
-    "Queues and live jobs": """queue queue_option queue_pause given_retry_limit lane mark job
+    "Queues and live jobs": """queue queue_option queue_pause lane mark job
         passed_producer""",
     "Attempts and errors": """job_error retry_state run_limit attempt_start custom_lease
-        starts_known_from discarded_job""",
+        discarded_job""",
     "Crashes": "suspect crash_count stopping_lease stopped_attempt",
     "Dead jobs and follow-up jobs": """dead_job job_retention dead_purge dead_scan failure_hook
         follow_up""",
-    "History": "done_job done_job_expiring done_job_permanent done_job_legacy",
+    "History": "done_job done_job_expiring done_job_permanent",
     "Dedup keys and external ids": "dedup replacement job_external_id",
     "Groups and limits": """throttle group_setting group_throttle group_cursor group_sweep
         postponed_job passed_over""",

@@ -224,8 +224,6 @@ create index custom_lease_queue on custom_lease (queue_id);
 
 alter table custom_lease replica identity full;
 
-create sequence starts_known_from;
-
 create table job_error (
   job_id bigint not null,
   number bigint not null,
@@ -607,10 +605,6 @@ begin
 end
 $$;
 
-create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
-
-analyze done_job_legacy;
-
 create table schedule (
   name text collate "C" primary key,
   queue text collate "C" not null,
@@ -727,10 +721,6 @@ create table queue_option (
 create table queue_pause (
   queue_id bigint primary key,
   until timestamptz not null
-);
-
-create table given_retry_limit (
-  version bigint primary key
 );
 
 create table death_count (

@@ -1,6 +1,4 @@
 -- done_jobs: acked and cancelled jobs that had keep_done.
---
--- done_job_legacy.sql says why the view reads that table.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -25,7 +23,7 @@ select
   d.progress,
   d.headers,
   d.payload
-from (table done_job union all table done_job_legacy) d
+from done_job d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 

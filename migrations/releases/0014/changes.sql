@@ -55,8 +55,6 @@ as $$
       '(id, keep_until)'),
     ('done_job_expiry_day', 'done_job_expiring', 'plain',
       '(((keep_until at time zone ''UTC'')::date))'),
-    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
-      '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
     ('failure_hook_pkey', 'failure_hook', 'primary',
@@ -71,8 +69,6 @@ as $$
       '(letter_id) where letter_id is not null'),
     ('follow_up_lost', 'follow_up', 'plain',
       '(died_at) where follow_up_id is null'),
-    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
-      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',
@@ -576,6 +572,23 @@ begin
 end
 $$;
 
+create or replace function _repair()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _installation_findings()) then
+    perform _sync_access_grants();
+    perform _apply_grants();
+    insert into routine (signature, hash)
+    select r.signature, r.hash from _function_hashes() r
+    where not exists (select from routine) and not _is_subscriber();
+  end if;
+end
+$$;
+
 create or replace function _settle_mixed(
   job_ids bigint[],
   tokens bigint[],
@@ -689,6 +702,45 @@ begin
     end
     from unnest(job_ids, actions, resent, outcomes) u (id, action, again, outcome));
 end
+$$;
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause',
+          'death_count', 'task_minute', 'queue_pause', 'declared_schedule',
+          'schedule_report', 'operator_action']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
 create or replace function _unclaim(job_ids bigint[], tokens bigint[])
@@ -1052,6 +1104,50 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+create or replace view done_jobs as
+select
+  d.id as job_id,
+  q.name as queue,
+  d.outcome,
+  d.result,
+  d.done_at,
+  d.keep_until,
+  d.priority,
+  d.run_at,
+  d.enqueued_at,
+  d.expires_at,
+  d.attempt,
+  coalesce(d.max_attempts, q.max_attempts) as max_attempts,
+  d.token,
+  d.worker,
+  d.last_error,
+  d.dedup_key,
+  d.group_key,
+  d.parent_id,
+  coalesce(d.redrives, 0) as redrives,
+  d.progress,
+  d.headers,
+  d.payload
+from done_job d
+join queue q on q.version = d.settings
+where d.keep_until > (select _now());
+
+comment on column given_retry_limit.version is null;
+
+comment on function _drop_legacy_tables is null;
+
+comment on function _move_legacy_history is null;
+
 comment on function _spread_clock is null;
+
+comment on sequence starts_known_from is null;
+
+comment on table done_job_legacy is null;
+
+comment on table given_retry_limit is null;
+
+drop function _drop_legacy_tables;
+
+drop function _move_legacy_history;
 
 drop function _spread_clock;

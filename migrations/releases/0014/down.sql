@@ -3,9 +3,36 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {group_setting, access exclusive}}');
+    {group_setting, access exclusive}, {done_jobs, view}}');
 end $$;
 
 drop index if exists group_setting_rate;
+
+create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
+analyze done_job_legacy;
+create table given_retry_limit (
+  version bigint primary key
+);
+create sequence starts_known_from;
+
+-- A role that could dump the schema before the downgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('grant select on %s to %s', r.added,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      values ('done_job_legacy', 'done_job'::regclass), ('given_retry_limit', 'queue'),
+        ('starts_known_from', 'timeline')
+    ) r (added, model)
+    join pg_class c on c.oid = r.model
+    cross join lateral aclexplode(c.relacl) x
+    where x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;
 
 -- At the next downgrade.

@@ -1,6 +1,6 @@
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
--- Locks:  as _sync_access_grants, _move_legacy_history and _drop_legacy_tables.
+-- Locks:  as _sync_access_grants.
 -- Raises: nothing.
 -- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
 --         kept, so that doctor still reports a changed function.
@@ -18,7 +18,5 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
-  perform _move_legacy_history();
-  perform _drop_legacy_tables();
 end
 $$;

@@ -4,7 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
---         Partitions and children have the class of their parent. A test fails for a relation that
+--         Partitions have the class of their parent. A test fails for a relation that
 --         is missing here.
 --         lane is logged because only create_queue adds the lane of priority 0, and a lane without
 --         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id of a job
@@ -21,7 +21,7 @@ as $$
     from (
       values
         ('jobs', array[
-          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
@@ -33,8 +33,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause', 'declared_schedule',
+          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause',
+          'death_count', 'task_minute', 'queue_pause', 'declared_schedule',
           'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)

@@ -5,7 +5,7 @@ from support.guards import assert_lists
 
 KEPT = """
     access_grant alembic_version import_id import_line lane mark queue queue_option
-    given_retry_limit remote_subscription routine subscription
+    remote_subscription routine subscription
 """.split()  # noqa: SIM905
 
 

@@ -23,7 +23,7 @@ DROP_ALL = """
     from pg_index i join pg_class c on c.oid = i.indexrelid
     left join pg_constraint k on k.conindid = c.oid and k.contype = 'p'
     where c.relnamespace = 'pgq_sql'::regnamespace and not c.relispartition
-      and c.relname !~ '^alembic|^done_job_legacy.*idx$|_irregular$'"""
+      and c.relname !~ '^alembic|_irregular$'"""
 
 
 @pytest.fixture

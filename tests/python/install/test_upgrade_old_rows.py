@@ -16,7 +16,6 @@ from support.install.upgrade import (
     installed,
     migrate,
     oldest_and_previous_in_ci,
-    script,
     value,
 )
 from support.pages import set_clock
@@ -141,12 +140,9 @@ def check_retention(conn, release):
 def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, tmp_path):
     history = column(conn, HISTORY)
     done = INSTALL_METHODS[method].migrate(database, release, NEWEST, tmp_path)
-    assert 'had not taken effect: "off", "on".' in done.err
+    assert ('had not taken effect: "off", "on".' in done.err) == (release < "0013")
     assert column(conn, HISTORY) == history
-    assert value(conn, "select count(*) from done_job_legacy") == 0
     assert conn.execute(UNEXPECTED_FINDINGS).fetchall() == []
-    if release == "0012":  # Its running calls need the emptied tables.
-        conn.execute("select repair()")
     assert catalog.read(conn) == fresh_catalog
 
     check_history(conn)
@@ -169,46 +165,41 @@ def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     assert catalog.leftovers(conn) == {}
 
 
-@from_previous
-def test_the_move_blocks_no_call_and_hides_no_job_from_an_older_snapshot(session, conn):
+@pytest.mark.parametrize("release", ["0012"])
+def test_an_upgrade_in_two_migrations_drops_the_emptied_tables(conn, fresh_catalog):
     history = column(conn, HISTORY)
-    reader, migrator = session(), session()
-    reader.execute("begin isolation level repeatable read; select 1")
-    migrator.execute(script(PREVIOUS, NEWEST))
-    assert column(conn, HISTORY) == history
-    assert column(conn, LISTED, FROM_0001) == FROM_0001
-    conn.execute("select enqueue('long')")
-    assert value(conn, "select ack(job_id, token) from claim('long', 'w')") == "acked"
-    migrator.commit()
-    assert column(reader, HISTORY) == history
-    assert column(conn, LISTED, FROM_0001) == FROM_0001
-
-    # The tables are not dropped while a transaction reads them.
-    conn.execute("select repair()")
+    migrate(conn, "0013")
     assert value(conn, CHILDREN) > 0
-    reader.commit()
-    conn.execute("select repair()")
-    assert value(conn, CHILDREN) == 0
+    migrate(conn)
+    assert column(conn, HISTORY) == history
+    assert catalog.read(conn) == fresh_catalog
 
 
 @pytest.mark.parametrize("release", ["0001"])
-def test_a_row_that_the_snapshot_of_the_upgrade_misses_is_not_dropped(session, conn):
+def test_a_row_that_the_snapshot_of_an_upgrade_misses_is_not_dropped(session, conn):
     writer, migrator = session(), session()
     job_id = id_of(conn, "ready")
     writer.execute(f"begin; select cancel({job_id})")
     migrator.execute("begin isolation level repeatable read")
     with ThreadPoolExecutor() as pool:
         upgrade = pool.submit(
-            _install.apply, _install.runner(migrator), "pgq_sql", lambda _: NEWEST
+            _install.apply, _install.runner(migrator), "pgq_sql", lambda _: "0013"
         )
         wait_for_lock(conn, migrator.info.backend_pid)
         writer.commit()
         upgrade.result()
     migrator.commit()
-    assert value(conn, "select state from get_job(%s)", job_id) == "cancelled"
-    conn.execute("select repair()")
-    assert value(conn, CHILDREN) == 0
+    assert value(conn, "select count(*) from done_job_legacy") == 1
+    migrate(conn)
     assert value(conn, "select restore_job(%s)", job_id) == "restored"
+
+
+@pytest.mark.parametrize("release", ["0001"])
+def test_one_migration_from_0001_must_see_every_row(conn):
+    conn.execute("begin isolation level repeatable read")
+    with pytest.raises(Exception, match="an upgrade from release 0001"):
+        _install.apply(_install.runner(conn), "pgq_sql", lambda _: NEWEST)
+    conn.rollback()
 
 
 @from_previous

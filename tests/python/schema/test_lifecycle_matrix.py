@@ -41,7 +41,6 @@ QUEUE_TABLES = {
 }
 PERMANENT_TABLES = {
     "queue",
-    "given_retry_limit",
     "access_grant",
     "alembic_version",
     "routine",

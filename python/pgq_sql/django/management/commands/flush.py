@@ -14,7 +14,7 @@ from ... import _migrating, _settings, client
 
 # The other tables describe the installation and its queues, which stay.
 JOB_TABLES = """
-    job job_error job_external_id dead_job done_job done_job_legacy link dedup replacement
+    job job_error job_external_id dead_job done_job link dedup replacement
     job_retention failure_hook step_failure dead_purge dead_scan death_count
     passed_over suspect run_limit throttle group_cursor group_sweep queue_minute moved_jobs
     declared_schedule schedule_report
