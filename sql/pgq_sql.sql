@@ -2646,8 +2646,6 @@ create table group_setting (
 
 create index group_setting_sweep on group_setting (paused_until)
 where group_limit is null and rate_limit is null and rate_interval is null;
--- For _has_rate. The number is unlimited().
-create index group_setting_rate on group_setting (queue_id) where rate_limit < 1000000000;
 
 comment on table group_setting is 'Written by pause_group, resume_group and set_group_limits.';
 comment on column group_setting.queue_id is 'Id of the queue.';
@@ -39378,8 +39376,6 @@ as $$
     ('group_setting_sweep', 'group_setting', 'plain',
       '(paused_until) where group_limit is null and rate_limit is null and '
       'rate_interval is null'),
-    ('group_setting_rate', 'group_setting', 'plain',
-      '(queue_id) where rate_limit < 1000000000'),
     ('group_sweep_pkey', 'group_sweep', 'primary',
       '(queue_id, writer)'),
     ('group_throttle_pkey', 'group_throttle', 'primary',
@@ -50110,6 +50106,8 @@ comment on function _count_within_bytes is 'Private: returns how many of a queue
 --
 -- Locks:  none.
 -- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
+-- Notes:  To bound the work, max_groups rows of group_setting count as a rate too. An index of the
+--         groups with a rate would make the upgrade wait for every open claim.
 create or replace function _has_rate(queue text)
 returns boolean
 language plpgsql
@@ -50120,6 +50118,8 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  max_groups constant integer := 1000;
 begin
   return _is_queue_pattern(queue) or exists (
     select from queue q
@@ -50130,10 +50130,10 @@ begin
           where o.queue_id = q.id and o.name = 'group_rate_limit'
             and o.value::integer < unlimited()
           offset 0)
-        or exists (
-          select from group_setting s
-          where s.queue_id = q.id and s.rate_limit < unlimited()
-          offset 0)));
+        or (
+          select count(*) = max_groups or bool_or(s.rate_limit < unlimited())
+          from (select g.rate_limit from group_setting g where g.queue_id = q.id limit max_groups) s
+        )));
 end
 $$;
 
@@ -51401,8 +51401,9 @@ Options:
     runs again, each claim would have to scan past the jobs that have finished in that second.
   idle_capacity: For a consumer that prefetches, an array with the number of jobs that it can start
     at once from each element of `queues`. No more are claimed from a pattern, or from a queue that
-    has a rate or a group with a rate. If that number is below `n` and the element's limit, a row
-    with the outcome `has rate`, `ordinal` and `queue` precedes the claimed jobs.
+    has a rate or a group with a rate. A queue counts as such if 1,000 of its groups have their own
+    limits or a recent pause. If the number is below `n` and the element's limit, a row with the
+    outcome `has rate`, `ordinal` and `queue` precedes the claimed jobs.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -760,8 +760,6 @@ create table group_setting (
 create index group_setting_sweep on group_setting (paused_until)
 where group_limit is null and rate_limit is null and rate_interval is null;
 
-create index group_setting_rate on group_setting (queue_id) where rate_limit < 1000000000;
-
 create table group_throttle (
   queue_id bigint not null,
   group_key text collate "C" not null,

@@ -14,8 +14,6 @@ create table group_setting (
 
 create index group_setting_sweep on group_setting (paused_until)
 where group_limit is null and rate_limit is null and rate_interval is null;
--- For _has_rate. The number is unlimited().
-create index group_setting_rate on group_setting (queue_id) where rate_limit < 1000000000;
 
 comment on table group_setting is 'Written by pause_group, resume_group and set_group_limits.';
 comment on column group_setting.queue_id is 'Id of the queue.';

@@ -3,10 +3,8 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {group_setting, access exclusive}, {done_jobs, view}}');
+    {done_jobs, view}}');
 end $$;
-
-drop index if exists group_setting_rate;
 
 create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
 analyze done_job_legacy;

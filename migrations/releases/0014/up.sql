@@ -3,17 +3,16 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {group_setting, share}, {done_jobs, view}, {done_job_legacy, access exclusive},
-    {given_retry_limit, access exclusive}}');
+    {done_jobs, view}, {done_job_legacy, access exclusive}, {given_retry_limit, access exclusive}}');
 end $$;
-
-create index group_setting_rate on group_setting (queue_id) where rate_limit < 1000000000;
 
 -- After the definitions.
 
 -- The upgrade to 0013 has usually emptied the history tables of release 0001, but not dropped them.
 do $$
 declare
+  parts constant regclass[] := array(
+    select i.inhrelid::regclass from pg_inherits i where i.inhparent = 'done_job_legacy'::regclass);
   part regclass;
 begin
   if _is_subscriber() then
@@ -26,16 +25,16 @@ begin
     end if;
   else
     -- Calls of release 0001 may have added rows since the snapshot.
-    if current_setting('pgq_install.committed') = '0001' then
+    if current_setting('pgq_install.committed') = '0001'
+      and exists (select from unnest(parts) p where pg_relation_size(p) > 0)
+    then
       perform _require_read_committed('an upgrade from release 0001');
     end if;
     with moved as (delete from done_job_legacy d where true returning d.*)
     insert into done_job select * from moved m where m.keep_until > (select _now())
     on conflict do nothing;
   end if;
-  for part in
-    select i.inhrelid::regclass from pg_inherits i where i.inhparent = 'done_job_legacy'::regclass
-  loop
+  foreach part in array parts loop
     execute format('drop table %s', part);
   end loop;
 end $$;

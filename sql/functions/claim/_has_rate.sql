@@ -3,6 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
+-- Notes:  To bound the work, max_groups rows of group_setting count as a rate too. An index of the
+--         groups with a rate would make the upgrade wait for every open claim.
 create or replace function _has_rate(queue text)
 returns boolean
 language plpgsql
@@ -13,6 +15,8 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  max_groups constant integer := 1000;
 begin
   return _is_queue_pattern(queue) or exists (
     select from queue q
@@ -23,9 +27,9 @@ begin
           where o.queue_id = q.id and o.name = 'group_rate_limit'
             and o.value::integer < unlimited()
           offset 0)
-        or exists (
-          select from group_setting s
-          where s.queue_id = q.id and s.rate_limit < unlimited()
-          offset 0)));
+        or (
+          select count(*) = max_groups or bool_or(s.rate_limit < unlimited())
+          from (select g.rate_limit from group_setting g where g.queue_id = q.id limit max_groups) s
+        )));
 end
 $$;

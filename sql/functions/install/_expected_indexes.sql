@@ -72,8 +72,6 @@ as $$
     ('group_setting_sweep', 'group_setting', 'plain',
       '(paused_until) where group_limit is null and rate_limit is null and '
       'rate_interval is null'),
-    ('group_setting_rate', 'group_setting', 'plain',
-      '(queue_id) where rate_limit < 1000000000'),
     ('group_sweep_pkey', 'group_sweep', 'primary',
       '(queue_id, writer)'),
     ('group_throttle_pkey', 'group_throttle', 'primary',

@@ -90,10 +90,17 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
             conn.execute("select revoke_access(%s, 'worker')", [worker])
             catch_up(there, here)
             for name in (new, old):
-                _install.migrate(server.dsn(name, server.owner))
+                # The replica must receive the move of the history of 0001 before it goes further.
+                target = "0013" if release < "0013" else "head"
+                _install.migrate(server.dsn(name, server.owner), to=target)
                 # Release 0001 would publish this row through the root twice: now and in its move.
                 if not (via_root and scalar(conn, "select schema_version()") == "0001"):
                     conn.execute(KEPT_FOREVER)
+            catch_up(there, here)
+            if via_root and release < "0013":
+                moved.execute("delete from pgq_sql.done_job_legacy")  # as the error's hint says
+            for name in (new, old):
+                _install.migrate(server.dsn(name, server.owner))
             conn.execute("select grant_access(%s, 'worker')", [worker])
             here.execute(
                 f"alter subscription moving refresh publication with (copy_data = {not via_root})"
@@ -121,17 +128,19 @@ def test_a_replica_keeps_the_history_of_0001_if_its_publisher_is_not_upgraded(pu
     ):
         _install.migrate(server.dsn(old, server.owner), to="0001")
         there.execute(HISTORY)
-        _install.migrate(server.dsn(old, server.owner), to=PREVIOUS)
+        _install.migrate(server.dsn(old, server.owner), to="0012")
         copy_schema(bindir, server.dsn(old), server.dsn(new))
         subscribe(there, here, server.dsn(old), via_root=False)
         try:
-            _install.migrate(server.dsn(new, server.owner))
+            with pytest.raises(Exception, match="still has history of release 0001"):
+                _install.migrate(server.dsn(new, server.owner))
+            _install.migrate(server.dsn(new, server.owner), to="0013")
             assert scalar(there, "select pgq_sql.discard_done(1)") == "discarded"
             catch_up(there, here)
         finally:
             here.execute("drop subscription moving")
         assert scalar(moved, "select array(select job_id from pgq_sql.done_jobs)") == [2]
-        moved.execute("select pgq_sql.repair()")
+        _install.migrate(server.dsn(new, server.owner))
         assert scalar(moved, "select array(select job_id from pgq_sql.list_jobs())") == [2]
 
 

@@ -5,8 +5,8 @@ import shlex
 from contextlib import ExitStack
 from importlib.metadata import version
 
+import httpx2
 import pytest
-from httpx2 import get
 
 from interface.samples import FOLDER
 from pgq_sql import Client
@@ -141,10 +141,13 @@ def test_dashboard(client, database):
         "/schedules": "nightly",
         "/workers": "mailer",
     }
-    with running(program(PREVIOUS_PACKAGE), "web", "--port=0", PGQ_DSN=database) as site:
+    with (
+        running(program(PREVIOUS_PACKAGE), "web", "--port=0", PGQ_DSN=database) as login,
+        httpx2.Client(timeout=PROGRAM_TIMEOUT, trust_env=False, follow_redirects=True) as browser,
+    ):
+        site = browser.get(login).url
         for path, text in expected.items():
-            page = get(site + path, timeout=PROGRAM_TIMEOUT, trust_env=False)
-            assert text in page.raise_for_status().text, path
+            assert text in browser.get(site.join(path)).raise_for_status().text, path
 
 
 @pytest.mark.parametrize("release", [SCHEMAS[PREVIOUS_PACKAGE]])

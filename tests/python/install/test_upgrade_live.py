@@ -214,8 +214,8 @@ def test_open_producer_keeps_its_dependency(
 
 @upgrade_only
 def test_another_lock_order_causes_no_deadlock(session, conn, pool):
-    """A transaction holds the last lock that the upgrade needs, then requests an earlier one."""
-    caller, migrator = begin(session(), "select discard_done(0)"), session()
+    """A transaction holds a later lock that the upgrade needs, then requests an earlier one."""
+    caller, migrator = begin(session(), "table done_jobs"), session()
     upgrade = pool.submit(migrate, migrator)
     wait_for_lock(conn, migrator.info.backend_pid)
     caller.execute(BLOCK)
@@ -294,7 +294,7 @@ def test_call_in_progress_succeeds_after_the_migration(
 
 
 def test_open_readers_and_consumers_do_not_block_a_change_of_functions(end, session, conn):
-    caller = begin(session(), f"table all_jobs; table queues; {ACK}")
+    caller = begin(session(), f"table jobs; table queues; {ACK}")
     migrate(session(), end)
     check_calls(caller, end)
     caller.commit()

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/helpers.sql
-select plan(22);
+select plan(23);
 
 -- Asks for 5 jobs of each queue, and returns the rows as outcome:queue:count.
 create function pg_temp.claimed(queues text[], idle jsonb) returns text language sql as $$
@@ -43,6 +43,9 @@ select is(pg_temp.claimed('{groups}', '[2]'), 'has rate:groups:1 claimed:groups:
   'the rate of all groups prevents it');
 select alter_queue('groups', options => jsonb_build_object('group_rate_limit', unlimited()));
 select is(pg_temp.claimed('{groups}', '[2]'), 'claimed:groups:5', 'until it is unlimited');
+select count(set_group_limits('groups', i::text, group_limit => 2)) from generate_series(1, 1000) i;
+select is(pg_temp.claimed('{groups}', '[2]'), 'has rate:groups:1 claimed:groups:2',
+  'a rate may be among more groups than a claim examines');
 
 select is(
   (select array_agg(s.outcome || ' ' || coalesce(s.job_id = j.id, false) order by s.ordinality)
