@@ -10696,6 +10696,23 @@ return 0::bigint;
 
 comment on function _all_lanes is 'Private: the lane id under which a producer registers for every lane.';
 
+-- _batch_clock: returns the time from which the next job of a batch counts its run time. `clock` is
+-- the time at which the producer has registered.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The jobs of a large batch must not share one run_at. _unclaim could not put a job between
+--         them. And a search in a group starts at the time of the queue's tail (_queue_tail), where
+--         job_place has no id to break ties. Each claim would therefore pass all of the group's
+--         finished jobs that a held snapshot can see.
+create or replace function _batch_clock(clock timestamptz)
+returns timestamptz
+language sql
+volatile
+return greatest(clock, _now());
+
+comment on function _batch_clock is 'Private: returns the time from which the next job of a batch counts its run time. `clock` is the time at which the producer has registered.';
+
 -- _lock_is_free: returns whether no other session holds an advisory lock.
 --
 -- Locks:  tries the lock exclusively and releases it at once.
@@ -20252,23 +20269,6 @@ $$;
 
 comment on function _await_predecessor is 'Private: parks a newly inserted job on its predecessor, if it has one.';
 
--- _batch_clock: returns the time from which the next job of a batch counts its run time. `clock` is
--- the time at which the producer has registered.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The jobs of a large batch must not share one run_at. _unclaim could not put a job between
---         them. And a search in a group starts at the time of the queue's tail (_queue_tail), where
---         job_place has no id to break ties. Each claim would therefore pass all of the group's
---         finished jobs that a held snapshot can see.
-create or replace function _batch_clock(clock timestamptz)
-returns timestamptz
-language sql
-volatile
-return greatest(clock, _now());
-
-comment on function _batch_clock is 'Private: returns the time from which the next job of a batch counts its run time. `clock` is the time at which the producer has registered.';
-
 -- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
 -- arguments, and `items` is the option of that name or null.
 --
@@ -22772,7 +22772,7 @@ declare
 begin
   with updated as (
     update job j
-    set run_at = stamp + coalesce(
+    set run_at = _batch_clock(stamp) + coalesce(
         _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
         _backoff(
           j.attempt,
@@ -23151,7 +23151,9 @@ begin
         and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and r.run_at < clock
         and r.lease_until is null
-        and (r.expires_at is null or r.expires_at > clock)  -- A head passes expired jobs.
+        -- A head passes expired jobs, so this one must outlast the transaction. If it does not, a
+        -- sweep moves the returned jobs to the end of the lane.
+        and (r.expires_at is null or r.expires_at > clock + interval '1 second')
       order by r.run_at, r.id
       limit 1
       -- test point: unclaim lock
@@ -24016,7 +24018,7 @@ begin
   stamp := _register_job_lanes(batch.ids);
   with updated as (
     update job j
-    set run_at = stamp
+    set run_at = _batch_clock(stamp)
         + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
@@ -29938,6 +29940,8 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      -- The index returns the jobs in id order, which their groups keep.
+      _batch_clock(stamp) as clock,
       -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
       case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
         then 'redrive with parent' else 'redrive' end as entry
@@ -29948,7 +29952,7 @@ begin
   insert into job overriding system value
   select j.*
   from removed r
-  cross join _reenter_job(r.dead, r.entry, stamp,
+  cross join _reenter_job(r.dead, r.entry, r.clock,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
@@ -51369,7 +51373,8 @@ Arguments:
   actions: `ack`, `retry`, `release`, `unclaim`, `dead_letter`, `crash` or `postpone`. Null means
     `ack`. `unclaim` is a `release` without a delay, for a job that has not started. The job returns
     near the front of its priority: only the first ready job precedes it, together with any jobs
-    that are due at exactly the same time as that one. Its `run_at` changes accordingly.
+    that are due at exactly the same time as that one. Its `run_at` changes accordingly. The
+    outcomes are those of `release`, and the claim still counts towards a rate.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
     `postpone` is a `release` that records its error, for a job that another worker may accept. Its
     delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as

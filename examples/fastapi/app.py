@@ -24,7 +24,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
         yield {"worker": worker}
     finally:
         worker.stop()
-        await running  # finishes running jobs, releases the rest
+        await running  # lets running jobs finish
         await engine.dispose()
 
 

@@ -572,6 +572,107 @@ begin
 end
 $$;
 
+create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
+returns table (letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
+  members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
+    || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
+  options jsonb;
+  with_options bigint[] := '{}'::bigint[];
+  all_options jsonb[] := '{}'::jsonb[];
+  orphan_id bigint;
+  lane bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz := _now();
+begin
+  select x.id into orphan_id
+  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
+  order by x.id
+  limit 1;
+  if found then
+    raise exception 'cannot redrive a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', orphan_id),
+        hint = 'Discard it, or enqueue its payload into another queue.';
+  end if;
+
+  perform from job j
+  where letters <> '{}' and not dry_run
+    and j.id = any (array(select _linked_parent(u.id) from unnest(members) u (id)))
+  order by j.id
+  for key share;
+  foreach letter_id in array letters loop
+    select j.payload ->> 'queue', j.payload -> 'options' into queue, options
+    from job j where j.id = letter_id;
+    if dry_run then
+      job_id := (_read_dead_letter(letter_id)).id;
+    else
+      job_id := _unwrap_dead_letter(letter_id, members);
+      ids := array_append(ids, job_id);
+    end if;
+    if options is not null then
+      with_options := array_append(with_options, job_id);
+      all_options := array_append(all_options, options);
+    end if;
+    return next;
+  end loop;
+  if dry_run then
+    perform _warn_of_repeated_work(_member_jobs(ids));
+    return;
+  end if;
+
+  for lane, ordered, linked in
+    select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
+      coalesce(bool_or(d.linked), false)
+    from dead_job d where d.id = any (ids) group by 1 order by 1
+  loop
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+  end loop;
+  with removed as (
+    delete from dead_job d where d.id = any (ids)
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      -- The index returns the jobs in id order, which their groups keep.
+      _batch_clock(stamp) as clock,
+      -- A job that 0003 stored or exported can have the run time of a wait, which is no delay.
+      case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
+        then 'redrive with parent' else 'redrive' end as entry
+  ), unblocked as (
+    insert into passed_over (queue_id, group_key)
+    select distinct r.queue_id, r.group_key from removed r where r.blocks
+  )
+  insert into job overriding system value
+  select j.*
+  from removed r
+  cross join _reenter_job(r.dead, r.entry, r.clock,
+    (select q.expires_in from queue q where q.version = r.settings)) j;
+  perform _reset_side_rows(ids, options => false);
+  delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
+  delete from retry_state s where s.job_id = any (ids);
+  if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
+  then
+    perform _restore_links(ids);
+    perform _warn_of_repeated_work(members);
+  end if;
+  perform _notify_job_queues(ids);
+  perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
+  from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
 create or replace function _repair()
 returns void
 language plpgsql
@@ -586,6 +687,72 @@ begin
     select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
+end
+$$;
+
+create or replace function _schedule_retries(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  clock timestamptz
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  retried bigint[];
+  ambiguous bigint[];
+begin
+  with updated as (
+    update job j
+    set run_at = _batch_clock(stamp) + coalesce(
+        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null,
+      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into retried, ambiguous
+  from updated u;
+
+  -- These jobs have the error text of an expired lease, but must not count as crashed.
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  return retried;
 end
 $$;
 
@@ -786,7 +953,9 @@ begin
         and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and r.run_at < clock
         and r.lease_until is null
-        and (r.expires_at is null or r.expires_at > clock)  -- A head passes expired jobs.
+        -- A head passes expired jobs, so this one must outlast the transaction. If it does not, a
+        -- sweep moves the returned jobs to the end of the lane.
+        and (r.expires_at is null or r.expires_at > clock + interval '1 second')
       order by r.run_at, r.id
       limit 1
       -- test point: unclaim lock
@@ -825,6 +994,91 @@ Example:
   select pgq_sql.min_client_version();
   -- 0.13.0
 $comment$;
+
+create or replace function release_many(
+  job_ids bigint[],
+  tokens bigint[],
+  delays interval[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  stamp timestamptz;
+  done bigint[];
+  has_keys boolean;
+  cancelled bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('release_many');
+  end if;
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
+  perform _check_duration('delay', d) from unnest(delays) d;
+  batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from release_many(job_ids[i:last], tokens[i:last], delays[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  stamp := _register_job_lanes(batch.ids);
+  with updated as (
+    update job j
+    set run_at = _batch_clock(stamp)
+        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
+      attempt = j.attempt - 1,
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+    returning j.id, j.dedup_key
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
+  into done, has_keys
+  from updated u;
+  if has_keys then
+    cancelled := _cancel_superseded(done, null);
+  end if;
+  perform _notify_job_queues(done);
+
+  return query
+  select u.ordinal, u.job_id,
+    case
+      when u.job_id = any (cancelled) then 'cancelled'
+      when _is_in_sorted(u.job_id, done) then 'released'
+      else _lost_or_gone(u.job_id)
+    end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
 
 create or replace function schema_version()
 returns text
@@ -1061,7 +1315,8 @@ Arguments:
   actions: `ack`, `retry`, `release`, `unclaim`, `dead_letter`, `crash` or `postpone`. Null means
     `ack`. `unclaim` is a `release` without a delay, for a job that has not started. The job returns
     near the front of its priority: only the first ready job precedes it, together with any jobs
-    that are due at exactly the same time as that one. Its `run_at` changes accordingly.
+    that are due at exactly the same time as that one. Its `run_at` changes accordingly. The
+    outcomes are those of `release`, and the claim still counts towards a rate.
     `crash` is a `retry` that counts towards `max_crashes`, for a job whose child process has died.
     `postpone` is a `release` that records its error, for a job that another worker may accept. Its
     delay grows from 1 to 300 seconds. After an hour of consecutive postponements, it acts as

@@ -29,7 +29,7 @@ declare
 begin
   with updated as (
     update job j
-    set run_at = stamp + coalesce(
+    set run_at = _batch_clock(stamp) + coalesce(
         _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
         _backoff(
           j.attempt,

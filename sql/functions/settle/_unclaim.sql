@@ -51,7 +51,9 @@ begin
         and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and r.run_at < clock
         and r.lease_until is null
-        and (r.expires_at is null or r.expires_at > clock)  -- A head passes expired jobs.
+        -- A head passes expired jobs, so this one must outlast the transaction. If it does not, a
+        -- sweep moves the returned jobs to the end of the lane.
+        and (r.expires_at is null or r.expires_at > clock + interval '1 second')
       order by r.run_at, r.id
       limit 1
       -- test point: unclaim lock

@@ -50,7 +50,7 @@ begin
   stamp := _register_job_lanes(batch.ids);
   with updated as (
     update job j
-    set run_at = stamp
+    set run_at = _batch_clock(stamp)
         + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,

@@ -14,6 +14,7 @@ from support.worker.handlers import (
     every_worker,
     in_runners,
     note,
+    notes,
     until_noted,
     wait_for_note,
 )
@@ -22,6 +23,8 @@ from support.worker.workers import set_timings
 HOUR = timedelta(hours=1)
 QUEUE_OPTIONS = {"max_attempts": 3}
 PREFETCH = 20
+END_RUNNING = """insert into notes (job_id, text)
+    select job_id, 'go' from notes join pgq_sql.jobs using (job_id) where queue = 'q' limit 1"""
 RATES = {
     "queue": {"rate_limit": 1000, "rate_interval": HOUR},
     "groups": {"group_limit": UNLIMITED, "group_rate_limit": 1000, "group_rate_interval": HOUR},
@@ -64,11 +67,12 @@ def test_a_slot_is_held_while_other_jobs_are_prefetched(mode, client, conn):
         wait_for_note(conn, first, "began")
         wait_until(lambda: leased(conn)["q"] > PREFETCH / 2, WAIT_TIMEOUT)
         limited = client.enqueue_many("rate", list(range(5)))[0].job_id
-        conn.execute(
-            "insert into notes (job_id, text) select job_id, 'go' from pgq_sql.jobs"
-            " where queue = 'q'"
-        )
-        wait_for_note(conn, limited, "began")
+
+        def has_begun():
+            conn.execute(END_RUNNING)
+            return "began" in notes(conn, limited)
+
+        wait_until(has_begun, WAIT_TIMEOUT)
         counts = leased(conn)
         ready = conn.execute("select from pgq_sql.jobs where (queue, state) = ('q', 'ready')")
         end_all(conn)

@@ -11,8 +11,16 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
+from pgq_sql.tasks import Tasks
 from support.postgres.servers import wait_until
-from support.worker.workers import PROGRAM_TIMEOUT, WAIT_TIMEOUT, running, set_timings, states
+from support.worker.workers import (
+    NEVER,
+    PROGRAM_TIMEOUT,
+    WAIT_TIMEOUT,
+    running,
+    set_timings,
+    states,
+)
 
 AT_ONCE = timedelta(0)
 
@@ -23,7 +31,7 @@ def test_in_a_program_that_lives_on_the_lease_expires_without_an_attempt(
 ):
     set_timings(monkeypatch, final_report_timeout=WAIT_TIMEOUT)
     began, end = threading.Event(), threading.Event()
-    client.enqueue("q", max_attempts=1, visibility_timeout=timedelta(seconds=4))
+    client.enqueue("q", max_attempts=1, visibility_timeout=timedelta(seconds=8))
 
     def handle(_):
         began.set()
@@ -67,6 +75,26 @@ def test_a_coroutine_is_released_after_its_clean_up(client, conn, database, monk
 
     assert asyncio.run(main()) == Report(claimed=2, released=2)
     assert began[-1] == [("ready", 0), ("running", 1)]
+
+
+def test_a_synchronous_task_does_not_delay_the_stop_of_an_async_worker(client, monkeypatch):
+    set_timings(monkeypatch, cancel_timeout=NEVER)
+    tasks, end = Tasks(client), threading.Event()
+
+    @tasks.task(queue="q")
+    def work() -> None:
+        worker.stop()
+        end.wait(2 * WAIT_TIMEOUT)
+
+    async def main():
+        try:
+            return await asyncio.wait_for(worker.run(), WAIT_TIMEOUT)
+        finally:
+            end.set()
+
+    work.enqueue()
+    worker = tasks.async_worker(drain_timeout=AT_ONCE)
+    assert asyncio.run(main()) == Report(claimed=1, left=1)
 
 
 APP = """

@@ -1,5 +1,6 @@
 """Claimed jobs start soon or are released, and a crash cannot dead-letter them while they wait."""
 
+import asyncio
 import threading
 import time
 
@@ -75,6 +76,17 @@ def test_an_overdue_job_does_not_start_while_the_dispatcher_is_busy(client, data
     with running_worker("sync", database, work, concurrency=1) as worker:
         worker.wait(acked=2)
     assert worker.report.released >= 1
+
+
+def test_a_handler_that_cancels_its_own_task_leaves_the_loop_idle(client, database, monkeypatch):
+    starts, start_next = [], HandlerCalls.start_next
+    monkeypatch.setattr(HandlerCalls, "start_next", lambda it: starts.append(1) or start_next(it))
+    work = Work(act=lambda _: asyncio.current_task().cancel())
+    with running_worker("async", database, work) as worker:
+        for count in (1, 2, 3):
+            client.enqueue("q")
+            worker.wait(claimed=count)
+    assert len(starts) <= 6
 
 
 def test_blocked_loop_holds_one_waiting_job(client, conn, database, monkeypatch):

@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 from psycopg_pool import ConnectionPool
 
-from pgq_sql import AsyncClient, Client
+from pgq_sql import AsyncClient, Client, Consumer
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.worker._core._prefetch import Prefetch
 from pgq_sql.worker._runtime import _transaction_slots
@@ -69,9 +69,9 @@ class App:
         self.began[:] = [name for name in self.began if not name.startswith("marker")]
 
     @contextmanager
-    def running(self, *queues, **options):
+    def running(self, *queues, alone=False, **options):
         self.client.create_queue("markers")
-        queues = [*self.tasks.queues, *queues, "markers"]
+        queues = ["q"] if alone else [*self.tasks.queues, *queues, "markers"]
         own = AsyncClient(self.client._database.conninfo)
 
         async def run():
@@ -194,7 +194,7 @@ def test_a_job_without_a_transaction_blocks_no_other(app, conn):
 @pytest.mark.usefixtures("after_fast_jobs")
 def test_a_last_attempt_does_not_wait(app, conn):
     app.add(app.book, "a", 9, max_attempts=1)
-    with app.running() as worker:
+    with app.running(alone=True) as worker:
         app.wait(LIMIT)
         wait_until(lambda: worker.report.released and leased(conn) == LIMIT, WAIT_TIMEOUT)
         app.ends_all = True
@@ -260,6 +260,23 @@ def test_jobs_under_a_rate_are_claimed_only_with_their_transactions(app, conn):
         assert leased(conn, "rate") == 1
 
 
+@pytest.mark.usefixtures("no_prefetch")
+def test_a_queue_that_waits_for_a_transaction_leaves_its_share_to_others(client):
+    app = App(client, "threads", "other")
+    client.create_queue("rate", rate_limit=100, rate_interval=timedelta(hours=1))
+    app.add(app.book, "a", LIMIT)
+    consumers = {"q": None, "other": None, "rate": Consumer(app.plain, weight=1_000_000)}
+    with running(app.tasks.worker(consumers)):
+        try:
+            app.wait(LIMIT)
+            app.add(app.book, "r", 5, queue="rate")
+            app.ended.update(f"p{i}" for i in range(20))
+            app.add(app.plain, "p", 20)
+            app.wait(LIMIT + 20)
+        finally:
+            app.ends_all = True
+
+
 def test_the_transaction_of_a_lost_job_counts_as_free(app):
     lease = timedelta(seconds=3)
     app.add(app.book, "a", LIMIT, visibility_timeout=lease, max_run_time=lease, max_attempts=1)
@@ -294,7 +311,7 @@ def test_unforeseen_transactions_do_not_starve_transactional_tasks(app):
         app.add(app.book, "a", 1)
 
         def has_begun():
-            app.ended.add(app.began[len(app.ended)])
+            app.ended.update(app.began[: len(app.ended) + 1])
             time.sleep(0.3)
             app.add(app.unforeseen, f"later {len(app.ended)} ", 1)
             return "a0" in app.began

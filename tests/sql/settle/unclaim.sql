@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(17);
+select plan(19);
 
 create function pg_temp.unclaim(payloads text, resent boolean default false)
 returns text language sql as $$
@@ -61,6 +61,20 @@ select pg_temp.put_group('g1 g2', 'g'), pg_temp.put_group('h1', 'h'), pg_temp.pu
 select is(pg_temp.take('q', 1), 'g1', 'the first job of a group is claimed');
 select pg_temp.advance(30), pg_temp.unclaim('g1');
 select is(pg_temp.take('q', 2), 'g1 h1', 'it keeps its slot and the place of its group');
+select drop_queue('q', force => true);
+
+select create_queue('q', visibility_timeout => '1 hour');
+select enqueue_many('q', array(select to_jsonb(i::text) from generate_series(1, 500) i));
+select count(*) from (select array_agg(job_id) i, array_agg(token) t from claim('q', 'w', 500)) c,
+  release_many(c.i, c.t);
+select pg_temp.take('q', 1), pg_temp.unclaim('1');
+select matches(pg_temp.take('q', 5), '\m1\M', 'it can stand within a batch that was released');
+select count(*) from (select array_agg(job_id) i, array_agg(token) t from claim('q', 'w', 500)) c,
+  dead_letter_many(c.i, c.t);
+select count(*) from redrive(queue => 'q');
+select pg_temp.unclaim(pg_temp.take('q', 1));
+select is((select count(*) from claim('q', 'w', 5) c where c.token = 4), 1::bigint,
+  'or within one that was redriven');
 select drop_queue('q', force => true);
 
 select create_queue('q', visibility_timeout => '1 second', options => '{"max_crashes": 4}');

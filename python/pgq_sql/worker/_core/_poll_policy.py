@@ -241,12 +241,8 @@ class PollPolicy:
         return reasons
 
     def found_work(self, reasons: set[Reason]) -> None:
-        """End a poll in which `poll_queues` has found work. The claim that follows answers it."""
+        """End a poll that could take no job, such as `poll_queues`. The next claim answers it."""
         self.reasons |= reasons | {WORK_FOUND}
-
-    def repeat_poll(self, reasons: set[Reason]) -> None:
-        """End a claim that could take no job, because its queue has a rate and no slot was idle."""
-        self.reasons |= reasons | {WORK_FOUND, OUTDATED}
 
     def end_poll(
         self, now: float, answer: Answer, reasons: set[Reason], under_load: bool = False

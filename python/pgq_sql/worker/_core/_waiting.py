@@ -119,15 +119,17 @@ class WaitingCalls:
         """
         if last and len(calls) <= idle - len(self):
             at_once = True  # there is no need to change their order
-        refused = []
+        refused: list[HandlerCall] = []
+        waiting: list[HandlerCall] = []
         for call in calls:
             is_last = call in last
             if (at_once or is_last) and len(self._admitted) < idle and self._reserve(call):
                 self._admitted.append(call)
-            elif is_last:
-                refused.append(call)
             else:
-                (self.transactional if call.is_transactional else self._plain).append(call)
+                (refused if is_last else waiting).append(call)
+        # These come second, because `take_plain` could give them the idle slots at any moment.
+        for call in waiting:
+            (self.transactional if call.is_transactional else self._plain).append(call)
         return refused
 
     def startable(self, idle: int, now: float) -> int:
@@ -208,7 +210,8 @@ class WaitingCalls:
         if now < self.deadline:
             return []  # they have just started
         others = min(_deadline(self._admitted), _deadline(self._plain))
-        if others <= now or self._spare_transactions():
+        # If only transactional calls wait although they could begin, the slots are too few.
+        if others <= now or (others == math.inf and self._spare_transactions()):
             return self.take_all()
         self._prefetch.transactional.reset()
         calls = list(self.transactional)

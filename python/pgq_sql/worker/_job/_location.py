@@ -69,6 +69,11 @@ def continuing_here(*, is_task: bool) -> ExitStack:
     return stack
 
 
+def runs_in_thread(jobs: Iterable[HeldJob]) -> bool:
+    """Return whether the jobs' handler is in a thread, and not in an asyncio task."""
+    return any(job._state.runs_in is not None and job._state.runs_in[1] is None for job in jobs)
+
+
 def locate(jobs: Sequence[HeldJob]) -> str:
     """Describe where the handler of a call is, or return "" if it does not run in this process."""
     # Of a batch, only the first job that could be decoded has the value.

@@ -116,7 +116,7 @@ class Runner(Protocol):
         ...
 
     def grace(self, timings: Timings) -> float:
-        """Return the seconds for which a stopping worker waits for a cancelled handler."""
+        """Return the seconds for which a stopping worker waits for the cancelled handlers."""
         ...
 
     def wake(self, count: int) -> None:

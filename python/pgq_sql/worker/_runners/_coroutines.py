@@ -13,6 +13,7 @@ from typing import Any, Self
 
 from ...errors import InvalidState
 from .._job._execute import async_execute
+from .._job._location import runs_in_thread
 from .._runtime._failures import ended_by, log_error
 from .._runtime._timings import Timings
 from ._call import HandlerCall, HostHooks, RunnerEvents
@@ -41,8 +42,8 @@ class AsyncRunner:
         """True while the loop is closed, or has not run for `MAX_LOOP_PAUSE`."""
         self._cancelled_at = math.inf
         """The monotonic time at which the worker last cancelled a handler."""
-        self._starting = 0
-        """The number of tasks that have not taken their call yet."""
+        self._starting: set[object] = set()
+        """A marker for each task that has not taken its call yet, as an eager one does at once."""
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
         # The tasks that are running a handler, including abandoned ones.
@@ -57,7 +58,9 @@ class AsyncRunner:
         return self
 
     def grace(self, timings: Timings) -> float:
-        return timings.cancel_timeout
+        # The coroutine of a synchronous task only waits for its thread.
+        has_coroutine = not all(runs_in_thread(call.jobs) for call in self._running.copy().values())
+        return timings.cancel_timeout if has_coroutine else timings.thread_grace
 
     def wake(self, count: int) -> None:  # noqa: ARG002
         self._call_in_loop(self._start_tasks)
@@ -122,16 +125,15 @@ class AsyncRunner:
 
     def _start_tasks(self) -> None:
         for _ in range(
-            min(self.slots - len(self._tasks), self._events.startable() - self._starting)
+            min(self.slots - len(self._tasks), self._events.startable() - len(self._starting))
         ):
-            self._starting += 1
-            task = self._loop.create_task(self._run_next(), context=self._context.copy())
+            self._starting.add(marker := object())
+            task = self._loop.create_task(self._run_next(marker), context=self._context.copy())
             self._tasks.add(task)
-            task.add_done_callback(self._task_ended)
+            task.add_done_callback(partial(self._task_ended, marker))
 
-    def _task_ended(self, task: asyncio.Task[Any]) -> None:
-        # A task that has begun handles its cancellation, so this one has taken no call.
-        self._starting -= task.cancelled()
+    def _task_ended(self, marker: object, task: asyncio.Task[Any]) -> None:
+        self._starting.discard(marker)  # the task may have been cancelled before it began
         self._free_slot(task)
 
     def _free_slot(self, task: asyncio.Task[Any]) -> None:
@@ -143,8 +145,8 @@ class AsyncRunner:
             call.cancelled, self._cancelled_at = True, time.monotonic()
             call.executor.cancel()
 
-    async def _run_next(self) -> None:
-        self._starting -= 1
+    async def _run_next(self, marker: object) -> None:
+        self._starting.discard(marker)
         task = asyncio.current_task()
         if task is None or (call := self._events.start_next()) is None:
             return

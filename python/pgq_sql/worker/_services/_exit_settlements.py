@@ -6,7 +6,9 @@ import atexit
 import os
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 
 from ...client import Client
 from ...client._internal import database_of
@@ -17,11 +19,14 @@ from .._core._session import OwnSession
 from .._job._held_job import HeldJob
 from .._job._outcome_log import log_outcome
 from .._job._settlements import Settlement, conclude
+from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
 
 RELEASE_DELAY = timedelta(milliseconds=50)
 """Covers the time from the release until the exiting interpreter has stopped all threads."""
+TIMEOUT = 5.0
+"""Seconds for which the exit waits for the database."""
 
 
 def settle_at_exit(client: Client, worker: str, settlements: Sequence[Settlement]) -> None:
@@ -44,12 +49,6 @@ class _Sender:
     def __del__(self) -> None:
         if os.getpid() != self._pid:
             return  # the handlers may still run in the process that has forked this one
-        try:
-            self._send()
-        except Exception as error:
-            log.warning("jobs stay claimed until their leases expire: %s", one_line(error))
-
-    def _send(self) -> None:
         due = [
             one
             for one in self._settlements
@@ -58,15 +57,28 @@ class _Sender:
         ]
         if not due:
             return
+        thread = new_thread(partial(self._send, due), "pgq-exit-settlements", log_failure)
+        with suppress(RuntimeError):  # Python before 3.12.3 may refuse to start a thread at exit
+            thread.start()
+            thread.join(TIMEOUT)
+        if left := sum(one.job._claim.needs_settlement for one in due):
+            log.warning("unsettled claims left until their leases expire: %d", left)
+
+    def _send(self, due: Sequence[Settlement]) -> None:
         for one in due:
             if one.verb == "release":
                 one.delay = RELEASE_DELAY
         claimer, reply = Claimer(self._worker, HeldJob), Reply(time.monotonic(), [])
-        with self._database.connect() as conn:
-            session = OwnSession(self._database, conn)
-            around_locks(
-                lambda part, timeout: combined_call(session, claimer, part, [], timeout, reply), due
-            )
+        try:
+            with self._database.connect() as conn:
+                session = OwnSession(self._database, conn)
+
+                def send(part: Sequence[Settlement], lock_timeout: float) -> None:
+                    combined_call(session, claimer, part, [], lock_timeout, reply)
+
+                around_locks(send, due)
+        except Exception as error:
+            log.warning("cannot settle jobs at the exit: %s", one_line(error))
         for one, response in reply.responses.items():
             if outcome := conclude(one, response):
                 log_outcome(one, outcome, response)
