@@ -247,9 +247,9 @@ def _changes(root: Path, text: str) -> Iterable[str]:
     new = _definitions.parse(text)
     changes = _definitions.difference(old, new)
     # Replacing a view or a comment locks the relation. Only _lock_for_migration limits that wait.
+    # A step cannot lock a relation that it creates.
     changed = _relations(changes) & _relations(old)
-    # A downgrade cannot lock the relations that the upgrade has dropped.
-    for name, relations in ("up", changed), ("down", changed & _relations(new)):
+    for name, relations in (("up", changed), ("down", changed & _relations(new))):
         step, path = folder / f"{name}.sql", f"{RELEASES}/{folder.name}/{name}.sql"
         if not step.exists():
             raise BuildError(f"{path} is missing: write the step {name} of the tables")

@@ -18,8 +18,7 @@ from pgq_sql._schema import _definitions, _objects
 PAGE = build_sql.ROOT / "docs" / "internals" / "tables.md"
 
 FEATURES = {
-    "Queues and live jobs": """queue queue_option queue_pause lane mark job
-        passed_producer""",
+    "Queues and live jobs": "queue queue_option queue_pause lane mark job passed_producer",
     "Attempts and errors": """job_error retry_state run_limit attempt_start custom_lease
         discarded_job""",
     "Crashes": "suspect crash_count stopping_lease stopped_attempt",

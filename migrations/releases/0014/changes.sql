@@ -8,6 +8,51 @@ return greatest(clock, _now());
 
 comment on function _batch_clock is 'Private: returns the time from which the next job of a batch counts its run time. `clock` is the time at which the producer has registered.';
 
+create or replace function _broken_indexes()
+returns table (index_name text, table_name text, kind text, definition text, present boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select case when p.relname is null then e.index_name else p.relname || '_pkey' end,
+    coalesce(p.relname, e.table_name), e.kind, e.definition, x.indisvalid is not null
+  from _expected_indexes() e
+  left join lateral (
+    select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
+    from pg_inherits h
+    where e.kind = 'primary' and h.inhparent = to_regclass(e.table_name)
+    offset 0
+  ) p on true
+  left join lateral (
+    select i.indisvalid from pg_index i
+    where i.indrelid = coalesce(p.inhrelid, to_regclass(e.table_name))
+      and case e.kind when 'primary' then i.indisprimary
+        else i.indexrelid = to_regclass(e.index_name) end
+    offset 0
+  ) x on true
+  where x.indisvalid is not true
+  union all
+  select h.index_name, h.table_name, 'history', h.definition, h.is_valid is not null
+  from _history_indexes() h
+  where h.is_valid is not true
+  union all
+  select c.relname::text, i.indrelid::regclass::text, 'leftover', null, true
+  from pg_class c
+  cross join lateral (select * from pg_index y where y.indexrelid = c.oid offset 0) i
+  where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
+    and c.relname ~ '_cc(new|old)[0-9]*$'
+    and not i.indisvalid
+    and coalesce(pg_partition_root(i.indrelid), i.indrelid) in (
+      select coalesce(pg_partition_root(t.id), t.id)
+      from _expected_indexes() e, to_regclass(e.table_name) t (id))
+    and not exists (
+      select from pg_locks l
+      where l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock'
+        and l.database = (select d.oid from pg_database d where d.datname = current_database())
+      offset 0)
+$$;
+
 create or replace function _expected_indexes()
 returns table (index_name text, table_name text, kind text, definition text)
 language sql
@@ -895,9 +940,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause',
-          'death_count', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report', 'operator_action']),
+          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause', 'death_count',
+          'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

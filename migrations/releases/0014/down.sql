@@ -6,11 +6,14 @@ begin
     {done_jobs, view}}');
 end $$;
 
+-- These stay empty, because the upgrade to 0013 has converted the rows that depended on them.
 create table done_job_legacy (like done_job including indexes, primary key (id, keep_until));
 analyze done_job_legacy;
+
 create table given_retry_limit (
   version bigint primary key
 );
+
 create sequence starts_known_from;
 
 -- A role that could dump the schema before the downgrade can dump it afterwards.
@@ -19,13 +22,13 @@ declare
   statement text;
 begin
   for statement in
-    select format('grant select on %s to %s', r.added,
+    select format('grant select on %s to %s', t.added,
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
       values ('done_job_legacy', 'done_job'::regclass), ('given_retry_limit', 'queue'),
         ('starts_known_from', 'timeline')
-    ) r (added, model)
-    join pg_class c on c.oid = r.model
+    ) t (added, model)
+    join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x
     where x.privilege_type = 'SELECT' and x.grantee <> c.relowner
   loop

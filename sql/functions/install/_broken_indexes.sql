@@ -19,9 +19,7 @@ as $$
   left join lateral (
     select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
     from pg_inherits h
-    where e.kind = 'primary'
-      and h.inhparent = to_regclass(e.table_name)
-      and (select c.relispartition from pg_class c where c.oid = h.inhrelid)
+    where e.kind = 'primary' and h.inhparent = to_regclass(e.table_name)
     offset 0
   ) p on true
   left join lateral (

@@ -4,8 +4,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
---         Partitions have the class of their parent. A test fails for a relation that
---         is missing here.
+--         Partitions have the class of their parent. A test fails for a relation that is missing
+--         here.
 --         lane is logged because only create_queue adds the lane of priority 0, and a lane without
 --         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id of a job
 --         on this shard.
@@ -33,9 +33,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause',
-          'death_count', 'task_minute', 'queue_pause', 'declared_schedule',
-          'schedule_report', 'operator_action']),
+          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause', 'death_count',
+          'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report', 'operator_action']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

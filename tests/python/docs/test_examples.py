@@ -17,22 +17,28 @@ from support.postgres.servers import wait_until
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 
 
+@pytest.fixture(params=["current", "previous"])
+def readme(request):
+    """The README of the working tree, or that of the previous release."""
+    return "README.md" if request.param == "current" else str(tree(PREVIOUS_PACKAGE) / "README.md")
+
+
 @PACES
-def test_readme_in_sql(conn, pause):
-    run_sql(conn, "README.md", pause)
+def test_readme_in_sql(readme, conn, pause):
+    run_sql(conn, readme, pause)
 
     assert queue_is_empty(conn)
 
 
-def test_readme_in_python(conn, database, tmp_path, monkeypatch, capsys):
+def test_readme_in_python(readme, conn, database, tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("PGQ_DSN", database)
     monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
     monkeypatch.setenv("PYTHONUNBUFFERED", "1")
     monkeypatch.chdir(tmp_path)
-    run_sql(conn, "README.md", pause=0)
-    plain, app = code("README.md#Python", "python").split("# app.py\n")
+    run_sql(conn, readme, pause=0)
+    plain, app = code(f"{readme}#Python", "python").split("# app.py\n")
     (tmp_path / "app.py").write_text(app)
-    *commands, (worker, receipt) = session("README.md#Python")
+    *commands, (worker, receipt) = session(f"{readme}#Python")
 
     exec(plain, {})
     for command, _ in commands:
@@ -42,20 +48,6 @@ def test_readme_in_python(conn, database, tmp_path, monkeypatch, capsys):
 
         assert receipt in log()
     assert capsys.readouterr().out == "{'order': 7}\n"
-
-
-@PACES
-def test_readme_of_the_previous_release(conn, database, monkeypatch, pause):
-    page = str(tree(PREVIOUS_PACKAGE) / "README.md")
-    monkeypatch.setenv("PGQ_DSN", database)
-
-    run_sql(conn, page, pause)
-    names = {"__name__": "__main__"}
-    exec(code(page, "python"), names)
-    names["client"].close()
-
-    assert conn.execute("select id from orders where mailed").fetchall() == [(8,)]
-    assert queue_is_empty(conn)
 
 
 def test_enqueue_options(conn):

@@ -138,7 +138,8 @@ def test_held_slots_do_not_evict_the_prefetched_jobs(mode, client, conn, monkeyp
         client.enqueue_many("rate", list(range(1000)))
         note(first, "go")
         wait_until(lambda: order.count("q") == 5, WAIT_TIMEOUT)
-    assert worker.report.released == 0
+        released = worker.report.released  # the stop may return a job that was just claimed
+    assert released == 0
 
 
 @in_runners("threads")

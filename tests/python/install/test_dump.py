@@ -13,9 +13,10 @@ import psycopg
 import pytest
 
 from pgq_sql._local_server._launcher import installations
+from pgq_sql._schema import _releases
 from support.fixtures import CHOICE
 from support.install import plain_sql
-from support.install.install_methods import INSTALL_METHODS, alembic
+from support.install.install_methods import INSTALL_METHODS, NEWEST, alembic
 from support.install.restore import (
     assert_queues_work,
     copy,
@@ -165,6 +166,23 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
     if start == PREVIOUS:
         assert upgraded == new
     assert sorted(map(sort_grants, upgraded)) == sorted(map(sort_grants, new))
+
+
+def test_a_downgraded_schema_dumps_like_a_new_one(server, conn, database, role, bindir):
+    admin, backup = (login(role())[0] for _ in range(2))
+    setup = f"""select pgq_sql.grant_access('{admin}', 'admin');
+        grant select on all tables in schema pgq_sql to {backup};
+        grant select on all sequences in schema pgq_sql to {backup}"""
+    conn.execute(setup)
+    migrate(conn, PREVIOUS)
+    with installed(server, PREVIOUS, setup) as name:
+        new = dump_entries(server.dsn(name, server.owner), bindir)
+    # The downgrade keeps what the newest release has added, for its running calls.
+    with conn.transaction():
+        conn.execute("set local search_path = pgq_sql")
+        for statement in _releases.drop_kept(NEWEST):
+            conn.execute(statement)
+    assert dump_entries(database, bindir) == new
 
 
 def test_the_file_of_changes_dumps_like_a_new_installation(server, conn, database, role, bindir):

@@ -194,13 +194,10 @@ def test_the_tool_rejects_and_deletes_an_older_file(tmp_path, monkeypatch):
 @pytest.mark.parametrize("release", previous_in_ci(OLDER[2:], also="0003"))
 def test_the_files_in_git_upgrade_an_older_release(old_database, previous, conn, tmp_path):
     tree("0.12")  # Skips the test in a copy without the Git history.
-    (command,) = re.findall(r"(?m)^\$ (git archive .*)$", text_of(GUIDE))
+    commands = "\n".join(re.findall(r"(?m)^\$ (git archive .*)$", text_of(GUIDE)))
     repository = run("git", "rev-parse", "--absolute-git-dir").out.strip()
-    run("sh", "-ec", command, cwd=tmp_path, env={"GIT_DIR": repository})
+    run("sh", "-ec", commands, cwd=tmp_path, env={"GIT_DIR": repository})
     files = sorted(tmp_path.glob("sql/plain/upgrade_from_*.sql"))
-    # Until the newest release is frozen, the repository has the file of the release before it.
-    released = (ROOT / "sql/plain").glob("upgrade_from_*.sql")
-    files += [file for file in released if PREVIOUS not in file.name]
     script = b"".join([*(file.read_bytes() for file in files), UPGRADE])
     previous.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
     psql(old_database, "--single-transaction", "-f", "-", text=script.decode())

@@ -89,18 +89,17 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         try:
             conn.execute("select revoke_access(%s, 'worker')", [worker])
             catch_up(there, here)
-            for name in (new, old):
-                # The replica must receive the move of the history of 0001 before it goes further.
-                target = "0013" if release < "0013" else "head"
-                _install.migrate(server.dsn(name, server.owner), to=target)
-                # Release 0001 would publish this row through the root twice: now and in its move.
-                if not (via_root and scalar(conn, "select schema_version()") == "0001"):
-                    conn.execute(KEPT_FOREVER)
-            catch_up(there, here)
-            if via_root and release < "0013":
-                moved.execute("delete from pgq_sql.done_job_legacy")  # as the error's hint says
+            if release < "0013":
+                # The subscriber cannot drop the history of 0001 before its publisher has moved it.
+                for name in (new, old):
+                    _install.migrate(server.dsn(name, server.owner), to="0013")
+                catch_up(there, here)
+                if via_root:
+                    # The subscriber has received the copies, but not the deletions.
+                    moved.execute("delete from pgq_sql.done_job_legacy")
             for name in (new, old):
                 _install.migrate(server.dsn(name, server.owner))
+                conn.execute(KEPT_FOREVER)
             conn.execute("select grant_access(%s, 'worker')", [worker])
             here.execute(
                 f"alter subscription moving refresh publication with (copy_data = {not via_root})"
@@ -117,7 +116,8 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         assert_queues_work(moved, server.dsn(new, worker, password), before)
 
 
-def test_a_replica_keeps_the_history_of_0001_if_its_publisher_is_not_upgraded(publisher):
+@pytest.mark.parametrize("takes_over", [False, True])
+def test_a_replica_keeps_the_history_of_0001_until_it_is_moved(publisher, takes_over):
     server, bindir = publisher
     with (
         server.database() as old,
@@ -132,11 +132,17 @@ def test_a_replica_keeps_the_history_of_0001_if_its_publisher_is_not_upgraded(pu
         copy_schema(bindir, server.dsn(old), server.dsn(new))
         subscribe(there, here, server.dsn(old), via_root=False)
         try:
-            with pytest.raises(Exception, match="still has history of release 0001"):
+            with pytest.raises(psycopg.Error, match="still has history of release 0001"):
                 _install.migrate(server.dsn(new, server.owner))
             _install.migrate(server.dsn(new, server.owner), to="0013")
             assert scalar(there, "select pgq_sql.discard_done(1)") == "discarded"
             catch_up(there, here)
+            if not takes_over:
+                _install.migrate(server.dsn(old, server.owner), to="0013")
+                catch_up(there, here)
+                for name in (new, old):
+                    _install.migrate(server.dsn(name, server.owner))
+                catch_up(there, here)
         finally:
             here.execute("drop subscription moving")
         assert scalar(moved, "select array(select job_id from pgq_sql.done_jobs)") == [2]

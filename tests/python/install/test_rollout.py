@@ -5,7 +5,6 @@ import shlex
 from contextlib import ExitStack
 from importlib.metadata import version
 
-import httpx2
 import pytest
 
 from interface.samples import FOLDER
@@ -13,7 +12,7 @@ from pgq_sql import Client
 from support.commands.console import until_ctrl_c
 from support.install.install_methods import NEWEST, run
 from support.install.releases import MAIN, PREVIOUS_PACKAGE, SCHEMAS, installation
-from support.integrations.web import running
+from support.integrations.web import logged_in, running
 from support.postgres.servers import wait_until
 from support.schema import catalog
 from support.worker.workers import PROGRAM_TIMEOUT
@@ -142,12 +141,11 @@ def test_dashboard(client, database):
         "/workers": "mailer",
     }
     with (
-        running(program(PREVIOUS_PACKAGE), "web", "--port=0", PGQ_DSN=database) as login,
-        httpx2.Client(timeout=PROGRAM_TIMEOUT, trust_env=False, follow_redirects=True) as browser,
+        running(program(PREVIOUS_PACKAGE), "web", "--port=0", PGQ_DSN=database) as url,
+        logged_in(url) as http,
     ):
-        site = browser.get(login).url
         for path, text in expected.items():
-            assert text in browser.get(site.join(path)).raise_for_status().text, path
+            assert text in http.get(path).raise_for_status().text, path
 
 
 @pytest.mark.parametrize("release", [SCHEMAS[PREVIOUS_PACKAGE]])

@@ -214,7 +214,7 @@ def test_open_producer_keeps_its_dependency(
 
 @upgrade_only
 def test_another_lock_order_causes_no_deadlock(session, conn, pool):
-    """A transaction holds a later lock that the upgrade needs, then requests an earlier one."""
+    """A transaction holds the last lock that the upgrade needs, then requests an earlier one."""
     caller, migrator = begin(session(), "table done_jobs"), session()
     upgrade = pool.submit(migrate, migrator)
     wait_for_lock(conn, migrator.info.backend_pid)
@@ -291,6 +291,16 @@ def test_call_in_progress_succeeds_after_the_migration(
     assert result.result()
     assert value(conn, "select count(*) from done_jobs") == history + finished
     check_calls(caller, end)
+
+
+def test_migration_waits_for_a_reader_of_history(start, end, session, conn, pool):
+    reader, migrator = begin(session(), "table all_jobs"), session()
+    migration = pool.submit(migrate, migrator, end)
+    wait_for_lock(conn, migrator.info.backend_pid)
+    check_calls(conn, start)
+    reader.commit()
+    migration.result()
+    check_calls(conn, end)
 
 
 def test_open_readers_and_consumers_do_not_block_a_change_of_functions(end, session, conn):

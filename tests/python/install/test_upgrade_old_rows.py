@@ -1,4 +1,4 @@
-"""The upgrade to 0013 converts the rows that only the functions of earlier releases could read."""
+"""An upgrade converts the rows that only the functions of releases before 0013 could read."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -10,12 +10,12 @@ import pytest
 from pgq_sql._schema import _install
 from support.install.install_methods import INSTALL_METHODS, NEWEST
 from support.install.upgrade import (
-    PREVIOUS,
     UNEXPECTED_FINDINGS,
     column,
     installed,
     migrate,
     oldest_and_previous_in_ci,
+    script,
     value,
 )
 from support.pages import set_clock
@@ -49,7 +49,15 @@ FROM_0001 = ["done", "kept", "cancelled"]
 LISTED = "select payload from list_jobs() where payload #>> '{}' = any (%s) order by job_id"
 CHILDREN = "select count(*) from pg_inherits where inhparent = 'done_job_legacy'::regclass"
 
-from_previous = pytest.mark.parametrize("release", [PREVIOUS])
+# An upgrade to 0013 above READ COMMITTED, or on a subscriber, can leave such a row.
+UNMOVED = """
+do $$ begin execute (
+  select format('with moved as (delete from done_job where id = %s returning *)
+    insert into done_job_%s table moved', id, to_char(keep_until at time zone 'UTC', 'YYYYMMDD'))
+  from done_job where payload = '"kept"');
+end $$"""
+
+from_0013 = pytest.mark.parametrize("release", ["0013"])
 
 
 def age(conn, release):
@@ -60,8 +68,10 @@ def age(conn, release):
         conn.execute(UNDER_0003)
         migrate(conn, "0002")
         conn.execute(UNDER_0002)
-        migrate(conn, release)
+        migrate(conn, min(release, "0012"))
     conn.execute(ACK)
+    if release > "0012":
+        migrate(conn, release)  # An upgrade from 0012 to 0013 keeps the emptied tables of 0001.
 
 
 @pytest.fixture(scope="module")
@@ -97,6 +107,12 @@ def session(connect):
 @pytest.fixture
 def conn(session):
     return session()
+
+
+def upgrade(migrator):
+    """Upgrade in the open transaction, at its isolation level, and commit."""
+    _install.apply(_install.runner(migrator), "pgq_sql", lambda _: NEWEST)
+    migrator.commit()
 
 
 def id_of(conn, payload):
@@ -153,8 +169,8 @@ def test_old_rows_are_converted(release, method, database, conn, fresh_catalog, 
     check_retention(conn, release)
 
 
-@from_previous
-@pytest.mark.parametrize("end", [PREVIOUS, pytest.param("0001", marks=pytest.mark.slow)])
+@from_0013
+@pytest.mark.parametrize("end", ["0013", pytest.param("0001", marks=pytest.mark.slow)])
 def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     history = column(conn, HISTORY)
     for release in (NEWEST, end, NEWEST):
@@ -165,47 +181,84 @@ def test_the_history_survives_a_downgrade_and_another_upgrade(conn, end):
     assert catalog.leftovers(conn) == {}
 
 
-@pytest.mark.parametrize("release", ["0012"])
-def test_an_upgrade_in_two_migrations_drops_the_emptied_tables(conn, fresh_catalog):
+@from_0013
+@pytest.mark.parametrize("isolation", ["read committed", "repeatable read", "serializable"])
+def test_rows_that_0013_has_not_moved_are_kept(isolation, session, conn, fresh_catalog):
     history = column(conn, HISTORY)
-    migrate(conn, "0013")
-    assert value(conn, CHILDREN) > 0
-    migrate(conn)
+    migrator = session()
+    migrator.execute(f"begin isolation level {isolation}; select 1")
+    conn.execute(UNMOVED)
+    upgrade(migrator)
     assert column(conn, HISTORY) == history
+    assert catalog.read(conn) == fresh_catalog
+    check_history(conn)
+
+
+@from_0013
+def test_rows_that_0013_has_not_moved_are_kept_in_a_renamed_schema(conn, database):
+    history = column(conn, HISTORY)
+    conn.execute(f"{UNMOVED}; alter schema pgq_sql rename to renamed; set search_path = renamed")
+    _install.migrate(database, schema="renamed")
+    assert column(conn, HISTORY) == history
+    check_history(conn)
+
+
+@from_0013
+def test_a_repair_after_the_snapshot_of_the_upgrade_loses_and_repeats_no_row(session, conn):
+    history = column(conn, HISTORY)
+    conn.execute(UNMOVED)
+    migrator = session()
+    migrator.execute("begin isolation level repeatable read; select 1")
+    conn.execute("select repair()")
+    assert value(conn, CHILDREN) == 0
+    upgrade(migrator)
+    assert column(conn, HISTORY) == history
+
+
+@from_0013
+def test_a_repair_that_waits_for_the_upgrade_needs_no_dropped_table(session, conn, fresh_catalog):
+    caller, migrator = session(), session()
+    caller.execute("select repair()")  # Compiles the functions of 0013.
+    migrator.execute(script("0013", NEWEST))
+    with ThreadPoolExecutor() as pool:
+        repair = pool.submit(caller.execute, "select repair()")
+        wait_for_lock(conn, caller.info.backend_pid)
+        migrator.commit()
+        repair.result()
     assert catalog.read(conn) == fresh_catalog
 
 
+@from_0013
+def test_a_view_of_a_dropped_table_stops_the_upgrade(conn):
+    conn.execute("create view own as table done_job_legacy")
+    with pytest.raises(psycopg.errors.DependentObjectsStillExist, match="view own depends"):
+        migrate(conn)
+    conn.rollback()
+    assert value(conn, "select schema_version()") == "0013"
+
+
 @pytest.mark.parametrize("release", ["0001"])
-def test_a_row_that_the_snapshot_of_an_upgrade_misses_is_not_dropped(session, conn):
+def test_a_row_that_the_snapshot_of_the_upgrade_misses_is_not_dropped(session, conn):
     writer, migrator = session(), session()
     job_id = id_of(conn, "ready")
     writer.execute(f"begin; select cancel({job_id})")
     migrator.execute("begin isolation level repeatable read")
     with ThreadPoolExecutor() as pool:
-        upgrade = pool.submit(
-            _install.apply, _install.runner(migrator), "pgq_sql", lambda _: "0013"
-        )
+        upgraded = pool.submit(upgrade, migrator)
         wait_for_lock(conn, migrator.info.backend_pid)
         writer.commit()
-        upgrade.result()
-    migrator.commit()
-    assert value(conn, "select count(*) from done_job_legacy") == 1
-    migrate(conn)
+        upgraded.result()
+    assert value(conn, "select state from get_job(%s)", job_id) == "cancelled"
     assert value(conn, "select restore_job(%s)", job_id) == "restored"
 
 
-@pytest.mark.parametrize("release", ["0001"])
-def test_one_migration_from_0001_must_see_every_row(conn):
-    conn.execute("begin isolation level repeatable read")
-    with pytest.raises(Exception, match="an upgrade from release 0001"):
-        _install.apply(_install.runner(conn), "pgq_sql", lambda _: NEWEST)
-    conn.rollback()
-
-
-@from_previous
+@from_0013
 def test_unlogged_history_is_moved(conn):
+    conn.execute(UNMOVED)
     # set_storage refuses an installation that has jobs.
     conn.execute("select _apply_storage(true), setval('lost_ids', 0)")
-    migrate(conn)
-    assert column(conn, f"select finding from ({UNEXPECTED_FINDINGS}) f") == ["unlogged storage"]
+    findings = f"select finding from ({UNEXPECTED_FINDINGS}) f"
+    for release in (NEWEST, "0013"):
+        migrate(conn, release)
+        assert column(conn, findings) == ["unlogged storage"]
     check_history(conn)

@@ -28,6 +28,9 @@ ACCEPTED = {
     ("_resolve_key", 'composite OUT variable "replaced" is not single argument'),
     # Their loops exit only through RETURN.
     ("_require_live_jobs", "control reached end of function without RETURN"),
+    # These are retired, and no call reaches them after the upgrade that drops their table.
+    ("_drop_legacy_tables", 'relation "done_job_legacy" does not exist'),
+    ("_move_legacy_history", 'relation "done_job_legacy" does not exist'),
 }
 
 

@@ -359,6 +359,15 @@ def test_a_release_needs_steps_that_lock_the_relations_it_changes(tree):
     tree.build()
 
 
+def test_only_the_upgrade_locks_a_table_that_the_release_drops(tree):
+    tree.write("sql/tables/thing.sql", f"{TABLE}create table old (); comment on table old is '.';")
+    begin_release(tree, "0002")
+    tree.write("sql/tables/thing.sql", TABLE)
+    assert "up.sql must pass these to _lock_for_migration: old" in tree.build(fails=True)
+    tree.write("migrations/releases/0002/up.sql", lock("old, access exclusive"))
+    tree.build()
+
+
 RELEASES = ("0001", "0002", "0003", "0004")
 VIEW_COMMENT = "comment on column things.id is 'The id.';\n"
 

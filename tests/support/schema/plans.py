@@ -42,7 +42,7 @@ BOUNDS = {
     "done_job_queue_id_done_at_idx": ("(queue_id = ", "(done_at > "),
 }
 # The partitions of history count as one table.
-PARTITION = re.compile(r"^done_job_(ring_\d+|long|permanent|legacy)(?=_|$)")
+PARTITION = re.compile(r"^done_job_(ring_\d+|long|permanent)(?=_|$)")
 
 
 @dataclass(frozen=True)

@@ -36,8 +36,7 @@ DYNAMIC_SQL = frozenset(
         "_index_unused_history",
         "_irregular_history",
         "_delete_expired_history",
-        "_delete_history",  # retired
-        "_drop_legacy_tables",
+        "_drop_legacy_tables",  # retired
         "_apply_storage",
         "_finish_release",
         "set_shard",
@@ -55,7 +54,6 @@ INLINED = [
     "_group_backlog",
     "_backlog_hint",
     "_has_evidence_of_claims",
-    "_has_recent_claims",  # retired
     "_queue_lanes",
     "_first_jobs",
     "_first_due_at",
