@@ -208,6 +208,14 @@ def no_prefetch_releases():
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def no_settlements_at_exit():
+    """Keeps this process's workers from calling their databases after those have been dropped."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("pgq_sql.worker._worker.settle_at_exit", lambda *_: None)
+        yield
+
+
 @pytest.fixture
 def prefetch_releases(monkeypatch):
     """Lets the test's workers release the jobs that have not started after the usual time."""

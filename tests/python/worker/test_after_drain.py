@@ -12,6 +12,7 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
 from pgq_sql.tasks import Tasks
+from pgq_sql.worker._core import _withheld
 from support.postgres.servers import wait_until
 from support.worker.workers import (
     NEVER,
@@ -48,6 +49,22 @@ def test_in_a_program_that_lives_on_the_lease_expires_without_an_attempt(
             return states(conn) == [("ready", 0)]
 
         wait_until(is_ready, WAIT_TIMEOUT)
+    finally:
+        end.set()
+
+
+def test_a_job_is_not_released_because_its_lease_is_nearly_over(client, monkeypatch):
+    monkeypatch.setattr(_withheld, "LEASE_MARGIN", 1)
+    end = threading.Event()
+    client.enqueue("q")
+
+    def handle(_):
+        worker.stop()
+        end.wait(WAIT_TIMEOUT)
+
+    worker = Worker(client, {"q": handle}, drain_timeout=AT_ONCE)
+    try:
+        assert worker.run() == Report(claimed=1, left=1)
     finally:
         end.set()
 

@@ -86,5 +86,7 @@ def _last_chance(settlement: Settlement) -> float:
     claim = settlement.job._claim
     if not claim.needs_settlement:
         return -math.inf  # the job is acked, cancelled or lost
+    if settlement.verb == "release":
+        return math.inf  # a stopping worker announces its stop, so an expiry has the same effect
     # An expiry, as at `max_run_time`, would record another error and ignore `dead_letter_on`.
     return claim.expires_at - claim.length * LEASE_MARGIN
