@@ -20579,7 +20579,7 @@ begin
       retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(u.clock, u.delay, u.run_at), clock,
+      _run_time(u.clock, u.delay, u.run_at), u.clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
       _run_time(u.clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
@@ -20709,7 +20709,7 @@ begin
   clock := _producer_clock(lane);
   with inserted as (
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
-    select lane, u.clock, clock, target.version, u.clock + target.expires_in, target.keep_done,
+    select lane, u.clock, u.clock, target.version, u.clock + target.expires_in, target.keep_done,
       u.payload
     from (select unnest(payloads), _batch_clock(clock)) u (payload, clock)
     where _fits(u.payload, target.max_payload)
@@ -50152,7 +50152,7 @@ set search_path from current
 as $$
 begin
   -- The text of a JSON array has exactly this form, and the pattern excludes overflows.
-  if option::text ~ '^\[(\d{1,9}(, \d{1,9})*)?\]$' then
+  if option::text ~ '^[[]([0-9]{1,9}(, [0-9]{1,9})*)?]$' then
     if jsonb_array_length(option) = cardinality(queues) then
       return translate(option::text, '[]', '{}')::integer[];
     end if;

@@ -10,7 +10,7 @@ set search_path from current
 as $$
 begin
   -- The text of a JSON array has exactly this form, and the pattern excludes overflows.
-  if option::text ~ '^\[(\d{1,9}(, \d{1,9})*)?\]$' then
+  if option::text ~ '^[[]([0-9]{1,9}(, [0-9]{1,9})*)?]$' then
     if jsonb_array_length(option) = cardinality(queues) then
       return translate(option::text, '[]', '{}')::integer[];
     end if;

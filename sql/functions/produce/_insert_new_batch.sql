@@ -54,7 +54,7 @@ begin
       retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(u.clock, u.delay, u.run_at), clock,
+      _run_time(u.clock, u.delay, u.run_at), u.clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
       _run_time(u.clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,

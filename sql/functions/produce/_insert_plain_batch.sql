@@ -19,7 +19,7 @@ begin
   clock := _producer_clock(lane);
   with inserted as (
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
-    select lane, u.clock, clock, target.version, u.clock + target.expires_in, target.keep_done,
+    select lane, u.clock, u.clock, target.version, u.clock + target.expires_in, target.keep_done,
       u.payload
     from (select unnest(payloads), _batch_clock(clock)) u (payload, clock)
     where _fits(u.payload, target.max_payload)
