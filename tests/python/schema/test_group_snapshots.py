@@ -58,7 +58,7 @@ def entries_read(conn):
         (load, 0),
         (load_with_side_rows, 0),
         (load_with_one_run_at, 2),
-        (load_and_redrive, 2),
+        (load_and_redrive, 1),
         (load_and_park, 3),
     ],
 )
