@@ -3,8 +3,9 @@
 --
 -- Locks:  none.
 -- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
--- Notes:  To bound the work, max_groups rows of group_setting count as a rate too. An index of the
---         groups with a rate would make the upgrade wait for every open claim.
+-- Notes:  This reads at most max_groups rows of group_setting. A queue with that many counts as
+--         having a rate, because an unread row may have one. Creating an index of the groups with
+--         a rate would make the upgrade wait for every open claim.
 create or replace function _has_rate(queue text)
 returns boolean
 language plpgsql
