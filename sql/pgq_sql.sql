@@ -3214,946 +3214,8 @@ comment on column task_state.failed is 'Attempts that failed in the period.';
 comment on column task_state.avg_run is 'Mean duration of a handler call, or null.';
 comment on column task_state.max_run is 'Longest handler call, or null.';
 
--- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _array_bounds(items anyarray)
-returns text
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  return case when items is not null then coalesce(array_dims(items), '[1:]') end;
-end
-$$;
-
-comment on function _array_bounds is 'Private: returns array_dims, but ''[1:]'' for an empty array. Only a null array gives null.';
-
--- _array_select: returns the elements at the given indexes, in that order. If either argument is
--- null, it returns elements unchanged.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _array_select(elements anyarray, indexes bigint[])
-returns anyarray
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if num_nulls(elements, indexes) > 0 then
-    return elements;
-  end if;
-  return array(
-    select elements[p.idx] from unnest(indexes) with ordinality p (idx, n) order by p.n);
-end
-$$;
-
-comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
-
--- _ceil_to_ms: rounds seconds up to a whole number of milliseconds.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _ceil_to_ms(seconds double precision)
-returns double precision
-language sql
-immutable
-return ceil(1000 * seconds) / 1000;
-
-comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
-
--- _doublings: returns how many of the numbers 1, 2, 4 and so on are below a bound.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _doublings(bound double precision)
-returns double precision
-language sql
-immutable
-return ceil(ln(bound) / ln(2));
-
-comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
-
--- _first_lane: returns the lowest possible lane id of a queue.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _first_lane(queue_id bigint)
-returns bigint
-language sql
-immutable
-return queue_id << 16;
-
-comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
-
--- _fixed_interval: converts a duration to hours, minutes and seconds.
---
--- Locks:  none.
--- Raises: nothing; the duration has passed _check_duration.
--- Notes:  Days and months depend on the session's time zone: '120 days' is an hour shorter if
---         daylight saving time begins within it. Here a day is 24 hours, a month 30 days and a year
---         365.25 days.
-create or replace function _fixed_interval(duration interval)
-returns interval
-language sql
-immutable
-return make_interval(secs => date_part('epoch', duration));
-
-comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
-
--- _has_months: returns whether an interval has months or years.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _has_months(period interval)
-returns boolean
-language sql
-immutable
-return date_trunc('month', period) <> interval '0';
-
-comment on function _has_months is 'Private: returns whether an interval has months or years.';
-
--- _id_as_number: converts a job id that is a JSON string of digits to a JSON number, and returns
--- any other JSON value unchanged.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The drivers of JavaScript return a bigint as a string. The caller checks the range.
-create or replace function _id_as_number(value jsonb)
-returns jsonb
-language sql
-immutable
-return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
-  else value end;
-
-comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
-
--- _is_small_json: returns true only if a stored JSON value can become part of another without
--- exceeding the size of jsonb or the stack. It returns null for null.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  No compression method shrinks a value more than 256 times. The number of opening brackets
---         is an upper bound of the depth.
-create or replace function _is_small_json(value jsonb)
-returns boolean
-language sql
-stable
-return case when pg_column_size(value) > 100000 then false
-  else length(value::text) - length(translate(value::text, '[{', '')) < 1000 end;
-
-comment on function _is_small_json is 'Private: returns true only if a stored JSON value can become part of another without exceeding the size of jsonb or the stack. It returns null for null.';
-
--- _json_bytes: returns the approximate size of a stored JSON value, before compression.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The empty path decompresses the value without writing it as text.
-create or replace function _json_bytes(value jsonb)
-returns integer
-language sql
-stable
-return case when pg_column_compression(value) is null then pg_column_size(value)
-  else pg_column_size(value #> '{}') end;
-
-comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
-
--- _lane_id: returns the id of the lane for a queue and a priority.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _lane_id(queue_id bigint, priority integer default 0)
-returns bigint
-language sql
-immutable
-return (queue_id << 16) + (priority::bigint + 32768);
-
-comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
-
--- _last_lane: returns the highest possible lane id of a queue.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _last_lane(queue_id bigint)
-returns bigint
-language sql
-immutable
-return (queue_id << 16) + 65535;
-
-comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
-
--- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  No name contains %, ! or ~.
-create or replace function _like_pattern(pattern text)
-returns text
-language sql
-immutable
-return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
-
-comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
-
--- _longest_duration: returns the longest valid duration. As keep_dead it means forever, because
--- intervals are finite before PostgreSQL 17.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _longest_duration()
-returns interval
-language sql
-immutable
-return interval '9007199254740 ms';
-
-comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
-
--- _lowest_sufficient: returns the lowest value of one retry setting at which the delays add up to
--- `needed` seconds, or `high` if there is none. The caller passes null for that setting.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _lowest_sufficient(
-  needed double precision,
-  backoff text,
-  retries double precision,
-  factor double precision,
-  longest double precision,
-  first double precision,
-  low double precision,
-  high double precision,
-  steps_per_unit double precision
-)
-returns double precision
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  low_step double precision := ceil(steps_per_unit * low);
-  high_step double precision := ceil(steps_per_unit * high);
-  middle double precision;
-  tried double precision;
-begin
-  -- Bisection works because the sum grows with each setting.
-  while low_step < high_step loop
-    middle := floor((low_step + high_step) / 2);
-    tried := middle / steps_per_unit;
-    if needed <= _sum_of_delays(backoff, coalesce(retries, tried), coalesce(factor, tried),
-      coalesce(longest, tried), coalesce(first, tried))
-    then
-      high_step := middle;
-    else
-      low_step := middle + 1;
-    end if;
-  end loop;
-  return high_step / steps_per_unit;
-end
-$$;
-
-comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
-
--- _max_integer: returns the largest value of the type integer.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _max_integer()
-returns integer
-language sql
-immutable
-return 2147483647;
-
-comment on function _max_integer is 'Private: returns the largest value of the type integer.';
-
--- _max_tasks: returns how many task names of a queue have figures of their own.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _max_tasks()
-returns integer
-language sql
-immutable
-return 200;
-
-comment on function _max_tasks is 'Private: returns how many task names of a queue have figures of their own.';
-
--- _priority_of: returns the priority of a lane.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _priority_of(lane_id bigint)
-returns integer
-language sql
-immutable
-return ((lane_id & 65535) - 32768)::integer;
-
-comment on function _priority_of is 'Private: returns the priority of a lane.';
-
--- _queue_of: returns the id of the queue that a lane belongs to.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The expression must match the first column of the indexes job_line and job_place.
-create or replace function _queue_of(lane_id bigint)
-returns bigint
-language sql
-immutable
-return lane_id >> 16;
-
-comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
-
--- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _seconds(seconds double precision)
-returns interval
-language sql
-immutable
-return make_interval(secs => float8smaller(seconds, 1e12));
-
-comment on function _seconds is 'Private: converts reported seconds to an interval, limited to what an interval can hold.';
-
--- _sum_of_delays: returns the sum in seconds of the first delays of _backoff, without jitter.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _sum_of_delays(
-  backoff text,
-  retries double precision,
-  factor double precision,
-  cap double precision,
-  delay double precision
-)
-returns double precision
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  growing double precision; -- The number of delays that the cap does not shorten.
-begin
-  if delay = 0 or delay >= cap or backoff = 'fixed' or backoff = 'exponential' and factor = 1 then
-    return retries * least(delay, cap);
-  elsif backoff = 'linear' then
-    growing := least(retries, floor(cap / delay));
-    return delay * growing * (growing + 1) / 2 + (retries - growing) * cap;
-  end if;
-  growing := least(retries, floor(ln(cap / delay) / ln(factor)) + 1);
-  return delay * (power(factor, growing) - 1) / (factor - 1) + (retries - growing) * cap;
-end
-$$;
-
-comment on function _sum_of_delays is 'Private: returns the sum in seconds of the first delays of _backoff, without jitter.';
-
--- _tracked_task: returns the task name in a JSON value, or '' if it is no name or is too long.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _tracked_task(name jsonb)
-returns text
-language sql
-immutable
-return case
-  when jsonb_typeof(name) = 'string' and length(name ->> 0) <= 200 then name ->> 0
-  else ''
-end;
-
-comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
-
--- _without_ids: returns the ids that are not in `removed`, in ascending order, or null if none is.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _without_ids(ids bigint[], removed bigint[])
-returns bigint[]
-language sql
-immutable
-return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
-
-comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
-
--- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _without_keys(value jsonb, keys text[])
-returns jsonb
-language sql
-immutable
-return case when jsonb_typeof(value) = 'object' then value - keys else value end;
-
-comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
-
--- unlimited: returns the value that stands for no limit.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value leaves room for additions in an integer.
-create or replace function unlimited()
-returns integer
-language sql
-immutable
-security definer
-return 1000000000;
-
-comment on function unlimited is $comment$
-Returns 1000000000, which stands for no limit.
-
-Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
-`set_group_limits`.
-
-Example:
-  select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
-  -- t
-$comment$;
-
--- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
---
--- Locks:  none.
--- Raises: nothing; the duration has passed _check_duration.
-create or replace function _fixed_interval_or_inf(duration interval)
-returns interval
-language sql
-immutable
-return case when isfinite(duration) then _fixed_interval(duration) else duration end;
-
-comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
-
--- _payload_bytes: returns the approximate size of a job's payload and headers, before compression.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _payload_bytes(payload jsonb, headers jsonb)
-returns integer
-language sql
-stable
-return _json_bytes(payload) + coalesce(_json_bytes(headers), 0);
-
-comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
-
--- _setting_name: returns the name of a session setting that belongs to this installation.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  One session can use several installations in a database, and they must not share a
---         setting. The planner reduces a call with a literal to a constant.
-create or replace function _setting_name(name text)
-returns text
-language sql
-stable
-return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
-
-comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
-
--- _budget_left: returns the rows and bytes that a maintenance task may still handle in this call.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  No rows are left once the bytes are spent. alter_queue unparks jobs without a budget,
---         and is limited only by the arguments that it passes.
-create or replace function _budget_left(task text, out n integer, out bytes bigint)
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  all_rows constant integer := 2147483647;
-  all_bytes constant bigint := 9223372036854775807;
-  budget constant jsonb := coalesce(_budget() -> task, _budget());
-begin
-  bytes := coalesce(budget['bytes']::bigint, all_bytes);
-  n := case when bytes > 0 then coalesce(budget['rows']::integer, all_rows) else 0 end;
-end
-$$;
-
-comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
-
--- _is_read_committed: returns whether the transaction's isolation level is READ COMMITTED.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_read_committed()
-returns boolean
-language sql
-stable
-return current_setting('transaction_isolation') = 'read committed';
-
-comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
-
--- _now: returns the time used for all leases, run times and watermarks.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
---         transaction's age. Tests replace this function to control time.
-create or replace function _now()
-returns timestamptz
-language sql
-volatile
-return clock_timestamp();
-
-comment on function _now is 'Private: returns the time used for all leases, run times and watermarks.';
-
--- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
--- operation in the error message.
---
--- Locks:  none.
--- Raises: 25001.
-create or replace function _require_read_committed(what text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if not _is_read_committed() then
-    raise exception '% requires a READ COMMITTED transaction', what
-      using errcode = '25001',
-        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
-  end if;
-end
-$$;
-
-comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
-
--- _spend_budget: subtracts rows and bytes from what a maintenance task has left in this call.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  before record;
-begin
-  if n > 0 and _budget() is not null then
-    before := _budget_left(task);
-    perform _set_budget(_budget() || jsonb_build_object(
-      task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
-      'spent_at', date_part('epoch', _now())));
-  end if;
-end
-$$;
-
-comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
-
--- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
--- a row written in a subtransaction.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _written_by_this_xact(xmin xid)
-returns boolean
-language sql
-stable
-return xmin = pg_current_xact_id()::xid;
-
-comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
-
--- _budget: returns the maintenance budget of the current call, or null if none is open.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Each task may handle `rows` rows and `bytes` bytes, over all queues. A task that has
---         begun has its own key, with what it has left. The value is a transaction-local setting,
---         so a step that is rolled back costs nothing.
-create or replace function _budget()
-returns jsonb
-language sql
-stable
-return nullif(current_setting(_setting_name('budget'), true), '')::jsonb;
-
-comment on function _budget is 'Private: returns the maintenance budget of the current call, or null if none is open.';
-
--- _claim_made_progress: returns whether this session has called _record_progress for a queue since
--- _clear_progress.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _claim_made_progress(queue_id bigint)
-returns boolean
-language sql
-stable
-return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
-
-comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
-
--- _clear_progress: undoes _record_progress.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _clear_progress(queue_id bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('progress') || '_' || queue_id::text, '', false);
-
-comment on function _clear_progress is 'Private: undoes _record_progress.';
-
--- _locks_left: returns how many more group and limit locks a call that claims from several queues
--- may take, or null in other calls.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value is a setting, because the maintenance within the claims spends it too.
-create or replace function _locks_left()
-returns integer
-language sql
-volatile
-return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
-
-comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
-
--- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
--- that the next claim reaches further.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  claim_delay_ms reads and clears the session setting. Do not call this for an attempt that
---         changed nothing, because the consumer would then claim in a tight loop.
-create or replace function _record_progress(queue_id bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
-
-comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
-
--- _set_budget: sets what _budget returns, until the transaction ends.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _set_budget(budget jsonb)
-returns text
-language sql
-volatile
-return set_config(_setting_name('budget'), budget::text, true);
-
-comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
-
--- _set_locks_left: sets _locks_left. Null removes the limit.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _set_locks_left(n integer)
-returns text
-language sql
-volatile
-return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
-
-comment on function _set_locks_left is 'Private: sets _locks_left. Null removes the limit.';
-
--- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _set_tree_node(place text)
-returns text
-language sql
-volatile
-return set_config(_setting_name('node'), coalesce(place, ''), true);
-
-comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
-
--- _tree_node: returns the path of the node that enqueue_tree is inserting, or null outside it.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  An error about a link puts the path in its DETAIL. enqueue_tree cannot add it, because an
---         exception block around the insert would use a subtransaction.
-create or replace function _tree_node()
-returns text
-language sql
-stable
-return nullif(current_setting(_setting_name('node'), true), '');
-
-comment on function _tree_node is 'Private: returns the path of the node that enqueue_tree is inserting, or null outside it.';
-
--- _spend_locks: subtracts n from _locks_left, if that is set.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _spend_locks(n integer)
-returns text
-language sql
-volatile
-return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
-
-comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
-
--- _interface: returns one row for each public function and view, and one for _now.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
---         a producer cannot settle jobs and a worker cannot administer queues. `owner` cannot be
---         granted. Observers need _now because views call it with the reader's privileges.
---         release is the first release that has the object.
---         route says what the router does with a call:
---         * queue, job: forwards it to the shard of the argument queue or job_id;
---         * all: returns the rows of the view from every shard;
---         * local: answers it without calling a shard;
---         * worker, shard: rejects it, because the worker or other caller must connect to a shard;
---         * custom: runs the code that the Python package has for it in router/_routes.py.
-create or replace function _interface()
-returns table (name text, kind text, capabilities text[], release text, route text)
-language sql
-immutable
-set search_path from current
-as $$
-  select v.name, v.kind, v.capabilities::text[], v.release, v.route
-  from (
-    values
-      ('enqueue', 'function', '{producer}', '0001', 'custom'),
-      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
-      ('publish', 'function', '{producer}', '0001', 'custom'),
-      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
-      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
-      ('unschedule', 'function', '{admin}', '0001', 'custom'),
-      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
-      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
-      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
-      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
-      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
-      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
-      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
-      ('claim', 'function', '{worker}', '0001', 'worker'),
-      ('claim_group', 'function', '{worker}', '0001', 'worker'),
-      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
-      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
-      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
-      ('report_worker', 'function', '{worker}', '0002', 'worker'),
-      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
-      ('ack', 'function', '{worker}', '0001', 'worker'),
-      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
-      ('ack_many', 'function', '{worker}', '0001', 'worker'),
-      ('retry', 'function', '{worker}', '0001', 'worker'),
-      ('retry_many', 'function', '{worker}', '0001', 'worker'),
-      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
-      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
-      ('release', 'function', '{worker}', '0001', 'worker'),
-      ('release_many', 'function', '{worker}', '0001', 'worker'),
-      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
-      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
-      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
-      ('report_outage', 'function', '{worker}', '0013', 'worker'),
-      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
-      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
-      ('require_lease', 'function', '{worker}', '0001', 'worker'),
-      ('save_step', 'function', '{worker}', '0003', 'worker'),
-      ('wait_for', 'function', '{worker}', '0003', 'worker'),
-      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
-      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
-      ('fail_step', 'function', '{worker}', '0005', 'worker'),
-      ('begin_step', 'function', '{worker}', '0005', 'worker'),
-      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
-      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
-      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
-      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
-      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
-      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
-      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
-      ('signal', 'function', '{producer,admin}', '0003', 'job'),
-      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
-      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
-      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
-      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
-      ('pop', 'function', '{worker}', '0001', 'worker'),
-      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
-      ('wait_end', 'function', '{worker}', '0001', 'worker'),
-      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
-      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
-      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
-      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
-      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
-      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
-      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
-      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
-      ('create_queue', 'function', '{admin}', '0001', 'custom'),
-      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
-      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
-      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
-      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
-      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
-      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
-      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
-      ('purge_history', 'function', '{admin}', '0013', 'queue'),
-      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
-      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
-      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
-      ('subscribe', 'function', '{admin}', '0001', 'custom'),
-      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
-      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
-      ('cancel', 'function', '{control,admin}', '0001', 'job'),
-      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
-      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
-      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
-      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
-      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
-      ('promote', 'function', '{control,admin}', '0001', 'job'),
-      ('suspend', 'function', '{control,admin}', '0001', 'job'),
-      ('resume', 'function', '{control,admin}', '0001', 'job'),
-      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
-      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
-      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
-      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
-      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
-      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
-      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
-      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
-      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
-      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
-      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
-      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
-      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
-      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
-      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
-      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
-      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
-      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
-      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
-      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
-      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
-      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
-      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
-      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
-      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
-      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
-      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
-      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
-      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
-      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
-      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
-      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
-      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
-      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
-      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
-      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
-      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
-      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
-      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
-      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
-      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
-      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
-      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
-      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
-      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
-      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
-      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
-        '0002', 'local'),
-      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
-      ('repair', 'function', '{owner}', '0004', 'custom'),
-      ('set_storage', 'function', '{owner}', '0002', 'shard'),
-      ('set_shard', 'function', '{owner}', '0002', 'shard'),
-      ('grant_access', 'function', '{owner}', '0001', 'custom'),
-      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
-      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
-      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
-      ('workers', 'view', '{observer,admin}', '0002', 'all'),
-      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
-      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
-      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
-      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
-      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
-      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
-      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('_now', 'function', '{observer,admin}', '0001', null)
-  ) v (name, kind, capabilities, release, route)
-$$;
-
-comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
-
--- _check_bulk_caller: rejects a caller that has the capability control, but not admin.
---
--- Locks:  none.
--- Raises: 42501.
--- Notes:  A function that both may execute calls this unless its arguments name single jobs. A
---         caller with neither capability has come through an application's own SECURITY DEFINER
---         function. current_user is the owner here.
-create or replace function _check_bulk_caller()
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  caller constant name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
-begin
-  if pg_has_role(caller, current_user, 'usage') then
-    return;
-  end if;
-  if (
-    select bool_or(r.capability = 'control') and not bool_or(r.capability = 'admin')
-    from _role_capabilities() r
-    where pg_has_role(caller, r.grantee, 'usage'))
-  then
-    raise exception 'permission denied to change jobs in bulk'
-      using errcode = '42501',
-        detail = format('role "%s" has the capability control, but not admin', caller),
-        hint = 'Select the jobs by id, dedup key or external id.';
-  end if;
-end
-$$;
-
-comment on function _check_bulk_caller is 'Private: rejects a caller that has the capability control, but not admin.';
-
--- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
---
--- Locks:  none.
--- Raises: 42501.
--- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
---         already checked the caller, which may be an application's own SECURITY DEFINER function.
---         current_user is the owner here.
-create or replace function _check_caller(called regproc)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  caller name;
-begin
-  if not has_function_privilege('public', called, 'execute') then
-    return;
-  end if;
-  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
-  if not pg_has_role(caller, current_user, 'usage') and not exists (
-    select
-    from _role_capabilities() r
-    join _capabilities() c on c.capability = r.capability
-    join pg_proc p on p.proname = c.name
-      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
-      or p.proname = 'enqueue' and c.name = 'sweep'
-    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
-  then
-    raise exception 'permission denied for function %', called
-      using errcode = '42501',
-        detail = format('role "%s" does not have the required capability', caller),
-        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
-          'the owner of the schema, run: select %I.repair();', current_schema());
-  end if;
-end
-$$;
-
-comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
-
 -- _early_objects: returns the part of _own_objects that the releases up to 0008 install.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it.
 create or replace function _early_objects()
 returns table (kind text, name text)
@@ -5353,87 +4415,222 @@ $$;
 
 comment on function _early_objects is 'Private: returns the part of _own_objects that the releases up to 0008 install.';
 
--- _is_open_to_public: returns whether PUBLIC may execute the queue's functions, as after a restore
--- without privileges.
+-- _expected_indexes: returns the indexes and primary keys that the release declares.
 --
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The functions of producers and workers test this before they call _check_caller. It is
---         inlined and reads only the catalog cache, whereas that call would run a statement.
---         One private function stands for all, because an application in the same schema may have
---         overloaded a public name.
-create or replace function _is_open_to_public()
-returns boolean
-language sql
-stable
-return has_function_privilege('public', '_check_caller'::regproc, 'execute');
-
-comment on function _is_open_to_public is 'Private: returns whether PUBLIC may execute the queue''s functions, as after a restore without privileges.';
-
--- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
-create or replace function _is_own_function(signature text)
-returns boolean
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from _own_objects() o
-    where o.kind = 'function' and o.name = replace(signature, '"', ''));
-end
-$$;
-
-comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
-
--- _known_options: returns a row for each key that the `options` of a job, batch or queue may have.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  `make sql` copies the rows to the Python package.
---         type is the SQL type that the JSON value represents.
---         in_follow_up says whether the job that on_failure enqueues may have the option.
-create or replace function _known_options()
-returns table (name text, type text, applies_to text[], in_follow_up boolean)
+-- Notes:  `make sql` generates this file from sql/tables. Do not edit it. The primary key of a
+--         partitioned table stands for one key on each of its partitions.
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
 language sql
 immutable
 set search_path from current
 as $$
-  select v.name, v.type, v.applies_to::text[], v.in_follow_up
-  from (
-    values
-      ('attempt', 'integer', '{jobs}', false),
-      ('child_results', 'jsonb', '{jobs}', false),
-      ('dedup_aligned', 'boolean', '{jobs}', false),
-      ('dedup_offset', 'interval', '{jobs}', false),
-      ('external_id', 'text', '{jobs}', false),
-      ('group_order', 'text', '{queues}', false),
-      ('group_rate_interval', 'interval', '{queues}', false),
-      ('group_rate_limit', 'integer', '{queues}', false),
-      ('items', 'jsonb', '{batches}', false),
-      ('keep_dead', 'interval', '{jobs}', true),
-      ('keep_done', 'interval', '{jobs}', true),
-      ('last_error', 'text', '{jobs}', false),
-      ('max_backlog', 'integer', '{queues}', false),
-      ('max_crashes', 'integer', '{queues}', false),
-      ('max_run_time', 'interval', '{queues,jobs}', true),
-      ('on_failure', 'jsonb', '{jobs}', false),
-      ('retry_for', 'interval', '{queues,jobs}', true),
-      ('suspended', 'boolean', '{jobs}', false)
-  ) v (name, type, applies_to, in_follow_up)
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
+    ('declared_schedule_pkey', 'declared_schedule', 'primary',
+      '(schedule)'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('discarded_job_pkey', 'discarded_job', 'primary',
+      '(job_id)'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until) where isfinite(counted_until)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('imported_job_pkey', 'imported_job', 'primary',
+      '(queue_id, old_id, digest)'),
+    ('imported_job_copy', 'imported_job', 'plain',
+      '(job_id)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('operator_action_pkey', 'operator_action', 'primary',
+      '(key)'),
+    ('operator_action_age', 'operator_action', 'plain',
+      '(began_at)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('schedule_report_pkey', 'schedule_report', 'primary',
+      '(instance)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
+    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
+      '(job_id, number)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
 $$;
 
-comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
+comment on function _expected_indexes is 'Private: returns the indexes and primary keys that the release declares.';
 
 -- _own_objects: returns the signature of each function, and the name of each table, view, sequence
 -- and type, that this release or an earlier one installs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
 --         prints it, without quotes. A migration can leave objects of earlier releases in place.
 --         The names of the releases up to 0008 are in _early_objects.sql.
@@ -5636,10 +4833,897 @@ $$;
 
 comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
 
+-- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
+create or replace function _array_bounds(items anyarray)
+returns text
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return case when items is not null then coalesce(array_dims(items), '[1:]') end;
+end
+$$;
+
+comment on function _array_bounds is 'Private: returns array_dims, but ''[1:]'' for an empty array. Only a null array gives null.';
+
+-- _array_select: returns the elements at the given indexes, in that order. If either argument is
+-- null, it returns elements unchanged.
+create or replace function _array_select(elements anyarray, indexes bigint[])
+returns anyarray
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nulls(elements, indexes) > 0 then
+    return elements;
+  end if;
+  return array(
+    select elements[p.idx] from unnest(indexes) with ordinality p (idx, n) order by p.n);
+end
+$$;
+
+comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
+
+-- _ceil_to_ms: rounds seconds up to a whole number of milliseconds.
+create or replace function _ceil_to_ms(seconds double precision)
+returns double precision
+language sql
+immutable
+return ceil(1000 * seconds) / 1000;
+
+comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
+
+-- _doublings: returns how many of the numbers 1, 2, 4 and so on are below a bound.
+create or replace function _doublings(bound double precision)
+returns double precision
+language sql
+immutable
+return ceil(ln(bound) / ln(2));
+
+comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
+
+-- _first_lane: returns the lowest possible lane id of a queue.
+create or replace function _first_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return queue_id << 16;
+
+comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
+
+-- _fixed_interval: converts a duration to hours, minutes and seconds.
+--
+-- Raises: nothing; the duration has passed _check_duration.
+-- Notes:  Days and months depend on the session's time zone: '120 days' is an hour shorter if
+--         daylight saving time begins within it. Here a day is 24 hours, a month 30 days and a year
+--         365.25 days.
+create or replace function _fixed_interval(duration interval)
+returns interval
+language sql
+immutable
+return make_interval(secs => date_part('epoch', duration));
+
+comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
+
+-- _has_months: returns whether an interval has months or years.
+create or replace function _has_months(period interval)
+returns boolean
+language sql
+immutable
+return date_trunc('month', period) <> interval '0';
+
+comment on function _has_months is 'Private: returns whether an interval has months or years.';
+
+-- _id_as_number: converts a job id that is a JSON string of digits to a JSON number, and returns
+-- any other JSON value unchanged.
+--
+-- Notes:  The drivers of JavaScript return a bigint as a string. The caller checks the range.
+create or replace function _id_as_number(value jsonb)
+returns jsonb
+language sql
+immutable
+return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
+  else value end;
+
+comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
+
+-- _is_small_json: returns true only if a stored JSON value can become part of another without
+-- exceeding the size of jsonb or the stack. It returns null for null.
+--
+-- Notes:  No compression method shrinks a value more than 256 times. The number of opening brackets
+--         is an upper bound of the depth.
+create or replace function _is_small_json(value jsonb)
+returns boolean
+language sql
+stable
+return case when pg_column_size(value) > 100000 then false
+  else length(value::text) - length(translate(value::text, '[{', '')) < 1000 end;
+
+comment on function _is_small_json is 'Private: returns true only if a stored JSON value can become part of another without exceeding the size of jsonb or the stack. It returns null for null.';
+
+-- _json_bytes: returns the approximate size of a stored JSON value, before compression.
+--
+-- Notes:  The empty path decompresses the value without writing it as text.
+create or replace function _json_bytes(value jsonb)
+returns integer
+language sql
+stable
+return case when pg_column_compression(value) is null then pg_column_size(value)
+  else pg_column_size(value #> '{}') end;
+
+comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
+
+-- _lane_id: returns the id of the lane for a queue and a priority.
+create or replace function _lane_id(queue_id bigint, priority integer default 0)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + (priority::bigint + 32768);
+
+comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
+
+-- _last_lane: returns the highest possible lane id of a queue.
+create or replace function _last_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + 65535;
+
+comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
+
+-- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
+--
+-- Notes:  No name contains %, ! or ~.
+create or replace function _like_pattern(pattern text)
+returns text
+language sql
+immutable
+return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
+
+comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
+
+-- _longest_duration: returns the longest valid duration. As keep_dead it means forever, because
+-- intervals are finite before PostgreSQL 17.
+create or replace function _longest_duration()
+returns interval
+language sql
+immutable
+return interval '9007199254740 ms';
+
+comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
+
+-- _lowest_sufficient: returns the lowest value of one retry setting at which the delays add up to
+-- `needed` seconds, or `high` if there is none. The caller passes null for that setting.
+create or replace function _lowest_sufficient(
+  needed double precision,
+  backoff text,
+  retries double precision,
+  factor double precision,
+  longest double precision,
+  first double precision,
+  low double precision,
+  high double precision,
+  steps_per_unit double precision
+)
+returns double precision
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  low_step double precision := ceil(steps_per_unit * low);
+  high_step double precision := ceil(steps_per_unit * high);
+  middle double precision;
+  tried double precision;
+begin
+  -- Bisection works because the sum grows with each setting.
+  while low_step < high_step loop
+    middle := floor((low_step + high_step) / 2);
+    tried := middle / steps_per_unit;
+    if needed <= _sum_of_delays(backoff, coalesce(retries, tried), coalesce(factor, tried),
+      coalesce(longest, tried), coalesce(first, tried))
+    then
+      high_step := middle;
+    else
+      low_step := middle + 1;
+    end if;
+  end loop;
+  return high_step / steps_per_unit;
+end
+$$;
+
+comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
+
+-- _max_integer: returns the largest value of the type integer.
+create or replace function _max_integer()
+returns integer
+language sql
+immutable
+return 2147483647;
+
+comment on function _max_integer is 'Private: returns the largest value of the type integer.';
+
+-- _max_tasks: returns how many task names of a queue have figures of their own.
+create or replace function _max_tasks()
+returns integer
+language sql
+immutable
+return 200;
+
+comment on function _max_tasks is 'Private: returns how many task names of a queue have figures of their own.';
+
+-- _priority_of: returns the priority of a lane.
+create or replace function _priority_of(lane_id bigint)
+returns integer
+language sql
+immutable
+return ((lane_id & 65535) - 32768)::integer;
+
+comment on function _priority_of is 'Private: returns the priority of a lane.';
+
+-- _queue_of: returns the id of the queue that a lane belongs to.
+--
+-- Notes:  The expression must match the first column of the indexes job_line and job_place.
+create or replace function _queue_of(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id >> 16;
+
+comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
+
+-- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
+create or replace function _seconds(seconds double precision)
+returns interval
+language sql
+immutable
+return make_interval(secs => float8smaller(seconds, 1e12));
+
+comment on function _seconds is 'Private: converts reported seconds to an interval, limited to what an interval can hold.';
+
+-- _sum_of_delays: returns the sum in seconds of the first delays of _backoff, without jitter.
+create or replace function _sum_of_delays(
+  backoff text,
+  retries double precision,
+  factor double precision,
+  cap double precision,
+  delay double precision
+)
+returns double precision
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  growing double precision; -- The number of delays that the cap does not shorten.
+begin
+  if delay = 0 or delay >= cap or backoff = 'fixed' or backoff = 'exponential' and factor = 1 then
+    return retries * least(delay, cap);
+  elsif backoff = 'linear' then
+    growing := least(retries, floor(cap / delay));
+    return delay * growing * (growing + 1) / 2 + (retries - growing) * cap;
+  end if;
+  growing := least(retries, floor(ln(cap / delay) / ln(factor)) + 1);
+  return delay * (power(factor, growing) - 1) / (factor - 1) + (retries - growing) * cap;
+end
+$$;
+
+comment on function _sum_of_delays is 'Private: returns the sum in seconds of the first delays of _backoff, without jitter.';
+
+-- _tracked_task: returns the task name in a JSON value, or '' if it is no name or is too long.
+create or replace function _tracked_task(name jsonb)
+returns text
+language sql
+immutable
+return case
+  when jsonb_typeof(name) = 'string' and length(name ->> 0) <= 200 then name ->> 0
+  else ''
+end;
+
+comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
+
+-- _without_ids: returns the ids that are not in `removed`, in ascending order, or null if none is.
+create or replace function _without_ids(ids bigint[], removed bigint[])
+returns bigint[]
+language sql
+immutable
+return nullif(array(select unnest(ids) except select unnest(removed) order by 1), '{}');
+
+comment on function _without_ids is 'Private: returns the ids that are not in `removed`, in ascending order, or null if none is.';
+
+-- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
+create or replace function _without_keys(value jsonb, keys text[])
+returns jsonb
+language sql
+immutable
+return case when jsonb_typeof(value) = 'object' then value - keys else value end;
+
+comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
+
+-- unlimited: returns the value that stands for no limit.
+--
+-- Notes:  The value leaves room for additions in an integer.
+create or replace function unlimited()
+returns integer
+language sql
+immutable
+security definer
+return 1000000000;
+
+comment on function unlimited is $comment$
+Returns 1000000000, which stands for no limit.
+
+Pass it as `group_limit`, `group_rate_limit`, `max_crashes`, or the `rate_limit` of
+`set_group_limits`.
+
+Example:
+  select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
+  -- t
+$comment$;
+
+-- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
+--
+-- Raises: nothing; the duration has passed _check_duration.
+create or replace function _fixed_interval_or_inf(duration interval)
+returns interval
+language sql
+immutable
+return case when isfinite(duration) then _fixed_interval(duration) else duration end;
+
+comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
+
+-- _payload_bytes: returns the approximate size of a job's payload and headers, before compression.
+create or replace function _payload_bytes(payload jsonb, headers jsonb)
+returns integer
+language sql
+stable
+return _json_bytes(payload) + coalesce(_json_bytes(headers), 0);
+
+comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
+
+-- _setting_name: returns the name of a session setting that belongs to this installation.
+--
+-- Notes:  One session can use several installations in a database, and they must not share a
+--         setting. The planner reduces a call with a literal to a constant.
+create or replace function _setting_name(name text)
+returns text
+language sql
+stable
+return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+
+comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
+
+-- _budget_left: returns the rows and bytes that a maintenance task may still handle in this call.
+--
+-- Notes:  No rows are left once the bytes are spent. alter_queue unparks jobs without a budget,
+--         and is limited only by the arguments that it passes.
+create or replace function _budget_left(task text, out n integer, out bytes bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  all_rows constant integer := 2147483647;
+  all_bytes constant bigint := 9223372036854775807;
+  budget constant jsonb := coalesce(_budget() -> task, _budget());
+begin
+  bytes := coalesce(budget['bytes']::bigint, all_bytes);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, all_rows) else 0 end;
+end
+$$;
+
+comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
+
+-- _is_read_committed: returns whether the transaction's isolation level is READ COMMITTED.
+create or replace function _is_read_committed()
+returns boolean
+language sql
+stable
+return current_setting('transaction_isolation') = 'read committed';
+
+comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
+
+-- _now: returns the time used for all leases, run times and watermarks.
+--
+-- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
+--         transaction's age. Tests replace this function to control time.
+create or replace function _now()
+returns timestamptz
+language sql
+volatile
+return clock_timestamp();
+
+comment on function _now is 'Private: returns the time used for all leases, run times and watermarks.';
+
+-- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
+-- operation in the error message.
+--
+-- Raises: 25001.
+create or replace function _require_read_committed(what text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if not _is_read_committed() then
+    raise exception '% requires a READ COMMITTED transaction', what
+      using errcode = '25001',
+        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
+  end if;
+end
+$$;
+
+comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
+
+-- _spend_budget: subtracts rows and bytes from what a maintenance task has left in this call.
+create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before record;
+begin
+  if n > 0 and _budget() is not null then
+    before := _budget_left(task);
+    perform _set_budget(_budget() || jsonb_build_object(
+      task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
+      'spent_at', date_part('epoch', _now())));
+  end if;
+end
+$$;
+
+comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
+
+-- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
+-- a row written in a subtransaction.
+create or replace function _written_by_this_xact(xmin xid)
+returns boolean
+language sql
+stable
+return xmin = pg_current_xact_id()::xid;
+
+comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
+
+-- _budget: returns the maintenance budget of the current call, or null if none is open.
+--
+-- Notes:  Each task may handle `rows` rows and `bytes` bytes, over all queues. A task that has
+--         begun has its own key, with what it has left. The value is a transaction-local setting,
+--         so a step that is rolled back costs nothing.
+create or replace function _budget()
+returns jsonb
+language sql
+stable
+return nullif(current_setting(_setting_name('budget'), true), '')::jsonb;
+
+comment on function _budget is 'Private: returns the maintenance budget of the current call, or null if none is open.';
+
+-- _claim_made_progress: returns whether this session has called _record_progress for a queue since
+-- _clear_progress.
+create or replace function _claim_made_progress(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
+
+comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
+
+-- _clear_progress: undoes _record_progress.
+create or replace function _clear_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, '', false);
+
+comment on function _clear_progress is 'Private: undoes _record_progress.';
+
+-- _locks_left: returns how many more group and limit locks a call that claims from several queues
+-- may take, or null in other calls.
+--
+-- Notes:  The value is a setting, because the maintenance within the claims spends it too.
+create or replace function _locks_left()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
+
+comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
+
+-- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
+-- that the next claim reaches further.
+--
+-- Notes:  claim_delay_ms reads and clears the session setting. Do not call this for an attempt that
+--         changed nothing, because the consumer would then claim in a tight loop.
+create or replace function _record_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
+
+comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
+
+-- _set_budget: sets what _budget returns, until the transaction ends.
+create or replace function _set_budget(budget jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('budget'), budget::text, true);
+
+comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
+
+-- _set_locks_left: sets _locks_left. Null removes the limit.
+create or replace function _set_locks_left(n integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
+
+comment on function _set_locks_left is 'Private: sets _locks_left. Null removes the limit.';
+
+-- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
+create or replace function _set_tree_node(place text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('node'), coalesce(place, ''), true);
+
+comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
+
+-- _tree_node: returns the path of the node that enqueue_tree is inserting, or null outside it.
+--
+-- Notes:  An error about a link puts the path in its DETAIL. enqueue_tree cannot add it, because an
+--         exception block around the insert would use a subtransaction.
+create or replace function _tree_node()
+returns text
+language sql
+stable
+return nullif(current_setting(_setting_name('node'), true), '');
+
+comment on function _tree_node is 'Private: returns the path of the node that enqueue_tree is inserting, or null outside it.';
+
+-- _spend_locks: subtracts n from _locks_left, if that is set.
+create or replace function _spend_locks(n integer)
+returns text
+language sql
+volatile
+return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
+
+comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
+
+-- _interface: returns one row for each public function and view, and one for _now.
+--
+-- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
+--         a producer cannot settle jobs and a worker cannot administer queues. `owner` cannot be
+--         granted. Observers need _now because views call it with the reader's privileges.
+--         release is the first release that has the object.
+--         route says what the router does with a call:
+--         * queue, job: forwards it to the shard of the argument queue or job_id;
+--         * all: returns the rows of the view from every shard;
+--         * local: answers it without calling a shard;
+--         * worker, shard: rejects it, because the worker or other caller must connect to a shard;
+--         * custom: runs the code that the Python package has for it in router/_routes.py.
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
+        '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
+
+comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+-- _check_bulk_caller: rejects a caller that has the capability control, but not admin.
+--
+-- Raises: 42501.
+-- Notes:  A function that both may execute calls this unless its arguments name single jobs. A
+--         caller with neither capability has come through an application's own SECURITY DEFINER
+--         function. current_user is the owner here.
+create or replace function _check_bulk_caller()
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller constant name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+begin
+  if pg_has_role(caller, current_user, 'usage') then
+    return;
+  end if;
+  if (
+    select bool_or(r.capability = 'control') and not bool_or(r.capability = 'admin')
+    from _role_capabilities() r
+    where pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied to change jobs in bulk'
+      using errcode = '42501',
+        detail = format('role "%s" has the capability control, but not admin', caller),
+        hint = 'Select the jobs by id, dedup key or external id.';
+  end if;
+end
+$$;
+
+comment on function _check_bulk_caller is 'Private: rejects a caller that has the capability control, but not admin.';
+
+-- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
+--
+-- Raises: 42501.
+-- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
+--         already checked the caller, which may be an application's own SECURITY DEFINER function.
+--         current_user is the owner here.
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
+      or p.proname = 'enqueue' and c.name = 'sweep'
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
+  end if;
+end
+$$;
+
+comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
+
+-- _is_open_to_public: returns whether PUBLIC may execute the queue's functions, as after a restore
+-- without privileges.
+--
+-- Notes:  The functions of producers and workers test this before they call _check_caller. It is
+--         inlined and reads only the catalog cache, whereas that call would run a statement.
+--         One private function stands for all, because an application in the same schema may have
+--         overloaded a public name.
+create or replace function _is_open_to_public()
+returns boolean
+language sql
+stable
+return has_function_privilege('public', '_check_caller'::regproc, 'execute');
+
+comment on function _is_open_to_public is 'Private: returns whether PUBLIC may execute the queue''s functions, as after a restore without privileges.';
+
+-- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
+--
+-- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
+create or replace function _is_own_function(signature text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _own_objects() o
+    where o.kind = 'function' and o.name = replace(signature, '"', ''));
+end
+$$;
+
+comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
+
+-- _known_options: returns a row for each key that the `options` of a job, batch or queue may have.
+--
+-- Notes:  `make sql` copies the rows to the Python package.
+--         type is the SQL type that the JSON value represents.
+--         in_follow_up says whether the job that on_failure enqueues may have the option.
+create or replace function _known_options()
+returns table (name text, type text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '{jobs}', false),
+      ('child_results', 'jsonb', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '{jobs}', false),
+      ('dedup_offset', 'interval', '{jobs}', false),
+      ('external_id', 'text', '{jobs}', false),
+      ('group_order', 'text', '{queues}', false),
+      ('group_rate_interval', 'interval', '{queues}', false),
+      ('group_rate_limit', 'integer', '{queues}', false),
+      ('items', 'jsonb', '{batches}', false),
+      ('keep_dead', 'interval', '{jobs}', true),
+      ('keep_done', 'interval', '{jobs}', true),
+      ('last_error', 'text', '{jobs}', false),
+      ('max_backlog', 'integer', '{queues}', false),
+      ('max_crashes', 'integer', '{queues}', false),
+      ('max_run_time', 'interval', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '{jobs}', false),
+      ('retry_for', 'interval', '{queues,jobs}', true),
+      ('suspended', 'boolean', '{jobs}', false)
+  ) v (name, type, applies_to, in_follow_up)
+$$;
+
+comment on function _known_options is 'Private: returns a row for each key that the `options` of a job, batch or queue may have.';
+
 -- schema_version: returns the installed release.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A constant, so it describes the installed functions rather than the migration table. The
 --         name `version` would always resolve to PostgreSQL's own function when unqualified.
 create or replace function schema_version()
@@ -5665,8 +5749,6 @@ $comment$;
 -- _schema_functions: returns the functions and procedures in this schema, and whether each belongs
 -- to the queue. The others belong to an application that shares the schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it for a function. Sequential scans are enabled as in
 --         _function_hashes.
 create or replace function _schema_functions()
@@ -5699,8 +5781,6 @@ comment on function _schema_functions is 'Private: returns the functions and pro
 -- _schema_relations: returns the tables, views and sequences in this schema, and whether each
 -- belongs to the queue. The others belong to an application that shares the schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Sequential scans are enabled as in
 --         _function_hashes.
 create or replace function _schema_relations()
@@ -5740,8 +5820,6 @@ comment on function _schema_relations is 'Private: returns the tables, views and
 -- _setting_hint: returns a hint that says where a rejected setting belongs, or null if no public
 -- function has an argument or option of that name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Where the field COLUMN is missing, as through a router, the Python package recognizes
 --         the hint by its first words, "It is".
 create or replace function _setting_hint(setting text)
@@ -5784,8 +5862,6 @@ comment on function _setting_hint is 'Private: returns a hint that says where a 
 -- min_client_version: returns the oldest version of the Python package whose calls this schema
 -- supports.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A package that finds a schema newer than its own compares its version with this one.
 create or replace function min_client_version()
 returns text
@@ -5811,8 +5887,6 @@ $comment$;
 
 -- _capabilities: returns the functions and views that each capability may use.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The router's installer calls this function on each shard.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
@@ -5829,8 +5903,6 @@ comment on function _capabilities is 'Private: returns the functions and views t
 
 -- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  After a restore only the name is known, and another role may have taken it. If the
 --         privileges were restored too, the role must hold one: schema_version is part of every
 --         capability.
@@ -5855,8 +5927,6 @@ comment on function _role_capabilities is 'Private: returns the rows of access_g
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _parse_cron_field defines the bits for L, LW and #. 34630287489 has every seventh bit
 --         set: multiplying by it repeats a mask of weekdays.
 create or replace function _cron_days(times bigint[], month_begins date)
@@ -5894,7 +5964,6 @@ comment on function _cron_days is 'Private: returns the days of a month that a c
 -- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
 -- null. times is the result of _parse_cron.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the time zone.
 -- Notes:  Daylight saving changes are handled as in Vixie cron. An expression that matches every
 --         hour follows the local clock: it omits a skipped hour and runs twice in a repeated one.
@@ -5954,8 +6023,6 @@ comment on function _cron_next_in_zone is 'Private: returns the next time at whi
 -- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
 -- is the result of _parse_cron.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
 --         February 29 on a given weekday, occurs within 40 years, so the search stops there.
 create or replace function _cron_next_local(times bigint[], after timestamp)
@@ -6005,9 +6072,6 @@ $$;
 comment on function _cron_next_local is 'Private: returns the next local time at which a cron expression matches, or null. times is the result of _parse_cron.';
 
 -- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cron_value(word text, names text[])
 returns integer
 language sql
@@ -6017,9 +6081,6 @@ return case when word ~ '^[0-9]' then word::integer else array_position(names, w
 comment on function _cron_value is 'Private: converts a number or name in a cron field to its value, or null if unknown.';
 
 -- _first_bit: returns the position of the lowest set bit at or after start, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _first_bit(mask bigint, start integer)
 returns integer
 language sql
@@ -6033,8 +6094,6 @@ comment on function _first_bit is 'Private: returns the position of the lowest s
 
 -- _named_zone: returns the argument of AT TIME ZONE that selects a zone of the time zone database.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
 --         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
 --         excludes both. A lookup in pg_timezone_names would take about 50 ms.
@@ -6049,7 +6108,6 @@ comment on function _named_zone is 'Private: returns the argument of AT TIME ZON
 
 -- _parse_cron: parses a cron expression into five bit masks and two flags.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the field.
 -- Notes:  Elements 1 to 5 are the masks of minutes, hours, days, months and weekdays.
 --         Element 6 is 1 if either day field may match. As in Vixie cron, that is the case if
@@ -6117,7 +6175,6 @@ comment on function _parse_cron is 'Private: parses a cron expression into five 
 
 -- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the field.
 -- Notes:  A step may follow a single number: 10/15 means 10-59/15. A step longer than the field is
 --         rejected, because */90 would silently mean hourly. Sunday is both 0 and 7, so fri-sun is
@@ -6205,9 +6262,6 @@ comment on function _parse_cron_field is 'Private: returns the values of one cro
 
 -- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
 -- change in (since, until].
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _utc_offset_change(timezone text, since timestamptz, until timestamptz)
 returns timestamptz
 language plpgsql
@@ -6234,8 +6288,6 @@ comment on function _utc_offset_change is 'Private: returns the time at which a 
 
 -- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job cannot run if it has no lease and expires before it is due, or if its lease has
 --         expired at max_attempts or max_crashes. It stays in job until a sweep or claim ends it.
 --         Neither can a job that on_dead will cancel as soon as a claim reaches it.
@@ -6279,7 +6331,6 @@ comment on function _can_run is 'Private: returns whether a job is live and can 
 -- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
 -- argument is the column of done_job.
 --
--- Locks:  none.
 -- Raises: nothing, even for an invalid value from an import.
 create or replace function _cancelled_by(restore_data jsonb)
 returns bigint
@@ -6293,7 +6344,6 @@ comment on function _cancelled_by is 'Private: returns the child or dependency w
 -- token.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  A token that is used up without an attempt, by a claim itself or by an announced stop,
 --         must not restart the count.
 create or replace function _carry_crash_count(job_id bigint, token bigint)
@@ -6319,9 +6369,6 @@ $$;
 comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cleanup_item(
   job_id bigint,
   lane_id bigint,
@@ -6340,8 +6387,6 @@ comment on function _cleanup_item is 'Private: returns the dedup key and group s
 -- _crash_count_applies: returns whether a job's row of crash_count, which has this token and
 -- attempt, applies to its lease or else to its next claim.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The token shows that no other lease has ended since the crash, not even by a release.
 --         The attempt shows that the job's attempts were not restarted.
 create or replace function _crash_count_applies(j job, token bigint, attempt integer)
@@ -6354,9 +6399,6 @@ return case when j.lease_until is null then (j.token, j.attempt) = (token, attem
 comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
 
 -- _crash_limit: returns the max_crashes that applies to a job, or null if there is no limit.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _crash_limit(job_id bigint)
 returns integer
 language plpgsql
@@ -6383,8 +6425,6 @@ comment on function _crash_limit is 'Private: returns the max_crashes that appli
 -- _crashes_until_isolated: returns the number of crashes in a row after which a job runs apart from
 -- all other suspects.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It follows from the limits in _record_suspects. A healthy job can share that many crashes
 --         with the job that causes them.
 create or replace function _crashes_until_isolated()
@@ -6397,8 +6437,6 @@ comment on function _crashes_until_isolated is 'Private: returns the number of c
 
 -- _due_before_wait: returns the run time that a job would have if its handler were not waiting.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A handler that sleeps or waits for a signal releases its job with a future run time: the
 --         wait's deadline, or 100 years ahead if it has none. If `due`, the job's run time, was set
 --         in this way, the result is the time at which the wait began. Otherwise it is `due`.
@@ -6428,8 +6466,6 @@ comment on function _due_before_wait is 'Private: returns the run time that a jo
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are fields of the record. _export_records writes -infinity. An export of
 --         release 0002 can have enqueued_at instead; see _lease_end.
 create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
@@ -6441,9 +6477,6 @@ return lease_until in ('-infinity', enqueued_at);
 comment on function _expired_at_export is 'Private: returns whether an export marks a job''s lease as expired, or null if the job has no lease.';
 
 -- _expiry_error: returns the error text of an attempt whose lease expired.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expiry_error()
 returns text
 language sql
@@ -6454,8 +6487,6 @@ comment on function _expiry_error is 'Private: returns the error text of an atte
 
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
 --         end is unknown, the current time is used.
 create or replace function _expiry_errors(job_ids bigint[])
@@ -6488,9 +6519,6 @@ comment on function _expiry_errors is 'Private: returns the errors of jobs whose
 
 -- _fatal_crash_error: returns the error of a job that reaches max_crashes if its current attempt
 -- is a crash, and otherwise null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _fatal_crash_error(job_id bigint)
 returns text
 language plpgsql
@@ -6520,9 +6548,6 @@ $$;
 comment on function _fatal_crash_error is 'Private: returns the error of a job that reaches max_crashes if its current attempt is a crash, and otherwise null.';
 
 -- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _first_signal(job_id bigint, signals text[])
 returns text
 language plpgsql
@@ -6552,7 +6577,6 @@ comment on function _first_signal is 'Private: returns the earliest of these sig
 -- _flag_side_rows: makes _has_side_rows true for jobs.
 --
 -- Locks:  the jobs' rows.
--- Raises: nothing.
 -- Notes:  Null and 0 both mean that a job was never redriven, so the count is unchanged.
 create or replace function _flag_side_rows(job_ids bigint[])
 returns void
@@ -6573,8 +6597,6 @@ comment on function _flag_side_rows is 'Private: makes _has_side_rows true for j
 
 -- _has_started: returns whether a job has been claimed since it joined its queue and group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The low 20 bits of a token count those claims; see _set_started.
 create or replace function _has_started(token bigint)
 returns boolean
@@ -6585,9 +6607,6 @@ return token & 1048575 <> 0;
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
 
 -- _has_initial_state: returns whether job options have a key that _set_initial_state stores.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_initial_state(options jsonb)
 returns boolean
 language sql
@@ -6597,9 +6616,6 @@ return options ?| '{attempt,last_error,child_results,suspended}';
 comment on function _has_initial_state is 'Private: returns whether job options have a key that _set_initial_state stores.';
 
 -- _has_side_options: returns whether job options have a key that _store_side_options stores.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_side_options(options jsonb)
 returns boolean
 language sql
@@ -6610,8 +6626,6 @@ comment on function _has_side_options is 'Private: returns whether job options h
 
 -- _has_side_rows: returns whether a job may have options in side tables.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  False proves that the job has no such option, so that a plain job needs no lookup. True
 --         proves nothing: a redriven job has the flag too. An insert sets it with
 --         _side_rows_flag.
@@ -6625,9 +6639,6 @@ return j.redrives is not null;
 comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
 
 -- _is_dead_letter: returns whether a payload is that of a dead letter.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_dead_letter(payload jsonb)
 returns boolean
 language sql
@@ -6638,8 +6649,6 @@ comment on function _is_dead_letter is 'Private: returns whether a payload is th
 
 -- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
 --         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
 --         100 years ahead.
@@ -6657,9 +6666,6 @@ return case when deadline is null then due > began + interval '99 years'
 comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
 
 -- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_in_wait(job_id bigint)
 returns boolean
 language plpgsql
@@ -6678,9 +6684,6 @@ $$;
 comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
 
 -- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_letter_link(child boolean, outcome text)
 returns boolean
 language sql
@@ -6691,8 +6694,6 @@ comment on function _is_letter_link is 'Private: returns whether a row of link l
 
 -- _outbox_attempts: returns the max_attempts of an outbox job, which in effect has no limit.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _is_outbox_job recognizes stored jobs by this value, so it must not change.
 create or replace function _outbox_attempts()
 returns integer
@@ -6703,9 +6704,6 @@ return _max_integer();
 comment on function _outbox_attempts is 'Private: returns the max_attempts of an outbox job, which in effect has no limit.';
 
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_parked_group()
 returns integer
 language sql
@@ -6716,8 +6714,6 @@ comment on function _turn_parked_group is 'Private: returns job.turn for a job t
 
 -- _predecessor_mark: returns the link.result of the link from a successor to its predecessor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The link of any other dependency has no result; see table link.
 create or replace function _predecessor_mark()
 returns jsonb
@@ -6729,8 +6725,6 @@ comment on function _predecessor_mark is 'Private: returns the link.result of th
 
 -- _is_refunded: returns whether the expiry of this lease uses no attempt, because of announce_stop.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The stops are counted by token, so one whose lease _lock_limit_usage has revoked counts
 --         twice. A lease that reaches max_run_time is refunded too: one that was granted until its
 --         deadline expires there even if its consumer was killed long before.
@@ -6760,9 +6754,6 @@ $$;
 comment on function _is_refunded is 'Private: returns whether the expiry of this lease uses no attempt, because of announce_stop.';
 
 -- _is_stop_announced: returns whether announce_stop or report_outage has exempted this lease.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_stop_announced(job_id bigint, token bigint)
 returns boolean
 language plpgsql
@@ -6784,8 +6775,6 @@ comment on function _is_stop_announced is 'Private: returns whether announce_sto
 
 -- _job_of_dead: converts a row of dead_job to a row of job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
 --         The values are in the order of the columns of job.
 create or replace function _job_of_dead(d dead_job)
@@ -6810,8 +6799,6 @@ comment on function _job_of_dead is 'Private: converts a row of dead_job to a ro
 
 -- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The JSON columns are not converted, because they may be too large to nest.
 create or replace function _job_of_done(ended done_job)
 returns job
@@ -6838,7 +6825,6 @@ comment on function _job_of_done is 'Private: converts a row of done_job, with i
 
 -- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  Control functions return this when they cannot change a job. Unlike the jobs view, it
 --         treats an expired lease as running, because only a sweep may recover the job.
@@ -6874,9 +6860,6 @@ comment on function _job_state is 'Private: returns running, waiting, suspended,
 
 -- _key_cursor_id: returns the mark.lane_id of the rows that store where _sweep_keys continues in a
 -- queue. No lane has this id.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _key_cursor_id(queue_id bigint)
 returns bigint
 language sql
@@ -6887,8 +6870,6 @@ comment on function _key_cursor_id is 'Private: returns the mark.lane_id of the 
 
 -- _lane_has_side_rows: returns whether the claims of a lane's queue must read side tables.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  These are link, for prerequisites, and queue_option, for max_run_time.
 create or replace function _lane_has_side_rows(l lane)
 returns boolean
@@ -6900,8 +6881,6 @@ comment on function _lane_has_side_rows is 'Private: returns whether the claims 
 
 -- _lease_end: returns when a job's lease ends, or null if it has none or the end is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A lease that expired under release 0001 or 0002 can have enqueued_at as its lease_until,
 --         until a sweep recovers the job. A migration cannot correct it, because the end is lost.
 create or replace function _lease_end(j job)
@@ -6913,9 +6892,6 @@ return nullif(j.lease_until, j.enqueued_at);
 comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
 
 -- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lost_or_gone(job_id bigint)
 returns text
 language plpgsql
@@ -6936,8 +6912,6 @@ comment on function _lost_or_gone is 'Private: returns the outcome for a stale l
 
 -- _make_due: returns the run_at and resume_at with which a job is due at a new time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job that is parked, suspended or held stays so, and stores the time in resume_at. Any
 --         other job keeps its position in its group, unless that is later than the new time.
 --         `due` must not be before the caller's stamp from _register_producer.
@@ -6964,9 +6938,6 @@ comment on function _make_due is 'Private: returns the run_at and resume_at with
 
 -- _max_crashes_error: returns the error of a job whose expired lease reaches the max_crashes of its
 -- queue, and otherwise null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_crashes_error(job_id bigint)
 returns text
 language plpgsql
@@ -6996,8 +6967,6 @@ comment on function _max_crashes_error is 'Private: returns the error of a job w
 
 -- _max_refunded_stops: returns how many stops in a row can interrupt a job without using attempts.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job can cause its worker's stops, as when a memory monitor sends SIGTERM. Without this
 --         limit, such a job would never end.
 create or replace function _max_refunded_stops()
@@ -7010,8 +6979,6 @@ comment on function _max_refunded_stops is 'Private: returns how many stops in a
 
 -- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are columns of job. _evaluate_dependencies sets children once the job may
 --         run.
 create or replace function _needs_evaluation(linked boolean, children bigint)
@@ -7024,8 +6991,6 @@ comment on function _needs_evaluation is 'Private: returns whether a job has lin
 
 -- _next_token: returns the token of a job's next lease.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The epoch is the upper half, so the token exceeds those that were lost in a failover.
 --         Claims pass it as a subquery, which is evaluated once for all their jobs.
 create or replace function _next_token(token bigint, epoch bigint)
@@ -7037,9 +7002,6 @@ return greatest(token, epoch << 32) + 1;
 comment on function _next_token is 'Private: returns the token of a job''s next lease.';
 
 -- _no_job: returns the job_id of a dedup key or an external id that no job holds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _no_job()
 returns integer
 language sql
@@ -7050,8 +7012,6 @@ comment on function _no_job is 'Private: returns the job_id of a dedup key or an
 
 -- _open_waits: returns the waits of a job that have no outcome.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the job's steps, of which there are at most 1,000.
 create or replace function _open_waits(job_id bigint)
 returns table (
@@ -7087,8 +7047,6 @@ comment on function _open_waits is 'Private: returns the waits of a job that hav
 
 -- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it where a run_at outlasts the job's wait in its lane, as in a suspension, the
 --         history or an export. _wake_groups cannot undo a postponement there.
 --         A caller that sets a run time moves the position to it, so that time counts as the job's
@@ -7121,8 +7079,6 @@ comment on function _own_run_at is 'Private: returns the run_at of a job, or its
 -- _pending_cancellations: if on_dead will cancel a live job as soon as claims reach it, returns its
 -- id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each of these jobs must be cancelled by a failed prerequisite or by another of them. A
 --         prerequisite that can still run postpones on_dead, and a redrive may come first.
 --         No claim reaches a held or suspended job. The search reads at most 100 jobs and 1,000
@@ -7173,7 +7129,6 @@ comment on function _pending_cancellations is 'Private: if on_dead will cancel a
 -- _record_crashes: counts the current attempts of these jobs as crashes.
 --
 -- Locks:  as _sweep_crash_counts. The caller has locked the jobs and has not yet requeued them.
--- Raises: nothing.
 create or replace function _record_crashes(job_ids bigint[])
 returns void
 language plpgsql
@@ -7204,7 +7159,6 @@ comment on function _record_crashes is 'Private: counts the current attempts of 
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
 --         changed last_error.
--- Raises: nothing.
 -- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
 --         suspects, which clears most of them quickly. After the third, and for a last attempt, it
 --         may hold one. An expired first attempt never makes a suspect.
@@ -7254,9 +7208,6 @@ comment on function _record_suspects is 'Private: records which of these jobs wi
 
 -- _recovery_cursor_id: returns the mark.lane_id of the row that stores where the search of
 -- _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _recovery_cursor_id(lane_id bigint)
 returns bigint
 language sql
@@ -7268,8 +7219,6 @@ comment on function _recovery_cursor_id is 'Private: returns the mark.lane_id of
 -- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
 -- redrive, restore or import. The caller inserts the job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This function decides what each entry resets. A column that it does not name is kept.
 --         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
 --         of the queue version in the job's `settings`; an import does not need it.
@@ -7361,7 +7310,6 @@ comment on function _reenter_job is 'Private: returns a stored job in the state 
 -- `options`, it also deletes those that hold their options.
 --
 -- Locks:  those rows. A locked row of suspect or dead_purge is skipped, because a sweep deletes it.
--- Raises: nothing.
 -- Notes:  The error history and the external ids are kept.
 create or replace function _reset_side_rows(ids bigint[], options boolean)
 returns void
@@ -7391,9 +7339,6 @@ $$;
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
 -- _state_names: returns the states of all_jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _state_names()
 returns text[]
 language sql
@@ -7443,8 +7388,6 @@ comment on function _store_side_options is 'Private: stores the options keep_dea
 -- _stored_job: returns the state and token of a job that is live, dead or in unexpired history. The
 -- state is live, dead, acked or cancelled.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _stored_job(job_id bigint, clock timestamptz)
@@ -7462,9 +7405,6 @@ $$;
 comment on function _stored_job is 'Private: returns the state and token of a job that is live, dead or in unexpired history. The state is live, dead, acked or cancelled.';
 
 -- _substate_names: returns the substates that the filter key `state` accepts.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _substate_names()
 returns text[]
 language sql
@@ -7477,7 +7417,6 @@ comment on function _substate_names is 'Private: returns the substates that the 
 -- apply. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind n that still apply wait until those jobs have run again.
 create or replace function _sweep_crash_counts(n integer)
 returns boolean
@@ -7514,7 +7453,6 @@ comment on function _sweep_crash_counts is 'Private: checks the first n rows of 
 -- have ended. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind n rows of live jobs wait until those jobs have ended.
 create or replace function _sweep_stopped_attempts(n integer)
 returns boolean
@@ -7548,7 +7486,6 @@ comment on function _sweep_stopped_attempts is 'Private: checks the first n rows
 -- longer apply. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A row outlasts its lease until the job's next claim, because _retry_findings reads it.
 --         It stays while further stops follow in a row, because _is_refunded counts them.
 --         Rows behind n that still apply wait until those jobs have run again.
@@ -7591,7 +7528,6 @@ comment on function _sweep_stopping_leases is 'Private: checks the first n rows 
 -- whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
 create or replace function _sweep_suspects(n integer)
 returns boolean
@@ -7624,9 +7560,6 @@ $$;
 comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
 
 -- _tombstone: returns link.job_id for a row that only records that on_id has failed.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _tombstone()
 returns integer
 language sql
@@ -7636,9 +7569,6 @@ return 0;
 comment on function _tombstone is 'Private: returns link.job_id for a row that only records that on_id has failed.';
 
 -- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_holds_slot()
 returns integer
 language sql
@@ -7648,9 +7578,6 @@ return 1;
 comment on function _turn_holds_slot is 'Private: returns job.turn for a job that holds a slot of its group.';
 
 -- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_parked_dependency()
 returns integer
 language sql
@@ -7660,9 +7587,6 @@ return 4;
 comment on function _turn_parked_dependency is 'Private: returns job.turn for a job that is parked until another job ends.';
 
 -- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_queued()
 returns integer
 language sql
@@ -7672,9 +7596,6 @@ return 0;
 comment on function _turn_queued is 'Private: returns job.turn for a job that is at its original position, or is suspended.';
 
 -- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_unparked()
 returns integer
 language sql
@@ -7685,8 +7606,6 @@ comment on function _turn_unparked is 'Private: returns job.turn for a job that 
 
 -- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This only saves the lookup. A handler can fail with the same text, so suspect decides.
 create or replace function _may_be_suspect(last_error text)
 returns boolean
@@ -7698,8 +7617,6 @@ comment on function _may_be_suspect is 'Private: returns whether a job with this
 
 -- _has_failed: returns whether a job without a lease has failed since it got its payload.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The retry of a step refunds its attempt, and so leaves only an error. A job can also be
 --         enqueued with attempts or an error, but it has then not started.
 create or replace function _has_failed(j job)
@@ -7712,8 +7629,6 @@ comment on function _has_failed is 'Private: returns whether a job without a lea
 
 -- _set_started: returns the lowest token, from the given one, whose _has_started is `started`.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A token cannot return to 0, because a worker may still hold an earlier one. It never
 --         passes into the next epoch: after 4,095 resets in one epoch, the job counts as started.
 --         A claim needs no call, because it adds 1 to the token.
@@ -7732,8 +7647,6 @@ comment on function _set_started is 'Private: returns the lowest token, from the
 -- _side_rows_flag: returns the column `redrives` of a new job with these options, so that
 -- _has_side_rows is true if the job needs it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Null and 0 both mean that a job was never redriven.
 --         If this function or _has_side_options were immutable, a custom plan of the insert would
 --         run it as a statement instead of inlining it.
@@ -7747,9 +7660,6 @@ comment on function _side_rows_flag is 'Private: returns the column `redrives` o
 
 -- _is_outbox_job: returns whether a job has the max_attempts and the header that enqueue_outbox
 -- sets.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_outbox_job(max_attempts integer, headers jsonb)
 returns boolean
 language sql
@@ -7759,9 +7669,6 @@ return (max_attempts = _outbox_attempts() and headers ? 'queue') is true;
 comment on function _is_outbox_job is 'Private: returns whether a job has the max_attempts and the header that enqueue_outbox sets.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_parked(turn smallint)
 returns boolean
 language sql
@@ -7771,9 +7678,6 @@ return turn >= _turn_parked_group();
 comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
 
 -- _is_predecessor_link: returns whether a row of link leads from a successor to its predecessor.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_predecessor_link(child boolean, result jsonb)
 returns boolean
 language sql
@@ -7785,8 +7689,6 @@ comment on function _is_predecessor_link is 'Private: returns whether a row of l
 -- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
 -- prerequisite. The caller sets its run_at to infinity.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  resume_at can store either a due time or a position in a group. A job that is not yet due
 --         keeps its time, so that it cannot start early. Any other job keeps its position.
 --         A group parks only due jobs (_park_group_jobs), so it does not need this function.
@@ -7801,7 +7703,6 @@ comment on function _time_to_resume is 'Private: returns the resume_at of a job 
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_queue_name(queue text)
 returns void
@@ -7832,7 +7733,6 @@ comment on function _check_queue_name is 'Private: rejects an invalid or reserve
 
 -- _find_queue: returns the current version of the named queue.
 --
--- Locks:  none.
 -- Raises: 22023 if the name is null; JQ001 if the queue does not exist.
 -- Notes:  The collation is explicit because an argument carries that of the caller's column.
 --         enqueue and claim read the queue in their own statements and call this for the error.
@@ -7867,9 +7767,6 @@ comment on function _find_queue is 'Private: returns the current version of the 
 
 -- _pause_end: returns the end of the pause of a queue whose column `paused` is true. It may have
 -- passed, and is infinity if the pause has no end.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _pause_end(queue_id bigint)
 returns timestamptz
 language plpgsql
@@ -7891,8 +7788,6 @@ comment on function _pause_end is 'Private: returns the end of the pause of a qu
 -- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
 -- a job, which may be null, and the settings of its queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  retry_max_delay only stops the growth of a given retry_delay. A queue's delay of 500 ms
 --         is the default, which a lower limit does shorten.
 create or replace function _max_retry_delay(
@@ -7912,7 +7807,6 @@ comment on function _max_retry_delay is 'Private: returns the limit on retry del
 -- _letter_settings: returns the _job_settings of the job in a dead letter, and those of them that
 -- are its own. `origin` is any version of the job's queue.
 --
--- Locks:  none.
 -- Raises: a data exception if restore_data has an invalid value.
 -- Notes:  A dead letter from release 0004 does not list the job's own settings. They are taken to
 --         be those that differ from the queue's at the time of the enqueue.
@@ -7978,8 +7872,6 @@ comment on function _lock_queue_table is 'Private: serializes transactions that 
 
 -- _outdated_versions: returns the queue versions whose _job_settings are not the current ones.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An empty array stands for all queues.
 create or replace function _outdated_versions(queue_ids bigint[])
 returns bigint[]
@@ -8007,9 +7899,6 @@ $$;
 comment on function _outdated_versions is 'Private: returns the queue versions whose _job_settings are not the current ones.';
 
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _policy_frees_key_on_claim(policy text)
 returns boolean
 language sql
@@ -8019,9 +7908,6 @@ return policy in ('short', 'stately');
 comment on function _policy_frees_key_on_claim is 'Private: returns whether a queue policy frees a key when its job is claimed.';
 
 -- _policy_serializes: returns whether a queue policy runs one job per key at a time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _policy_serializes(policy text)
 returns boolean
 language sql
@@ -8032,8 +7918,6 @@ comment on function _policy_serializes is 'Private: returns whether a queue poli
 
 -- _queue_ids: returns the ids of the current queue and of the dropped queues that have a name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The current queue is first, followed by the others in descending order of their last
 --         version. Each branch of the union has its own partial index.
 create or replace function _queue_ids(queue text)
@@ -8066,8 +7950,6 @@ comment on function _queue_ids is 'Private: returns the ids of the current queue
 -- _reconfigured_letter: returns the payload of a dead letter after its job has got the current
 -- settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without restore_data, the job gets the current settings when it is replayed.
 create or replace function _reconfigured_letter(letter jsonb)
 returns jsonb
@@ -8098,7 +7980,6 @@ comment on function _reconfigured_letter is 'Private: returns the payload of a d
 
 -- _reject_follow_up_queue: raises the error for an on_failure whose queue is not in this database.
 --
--- Locks:  none.
 -- Raises: JQ001.
 -- Notes:  Only a router knows where the queue is. An installation knows that it is a shard if
 --         set_shard has limited its job ids, which shard 0 does not require.
@@ -8135,7 +8016,6 @@ comment on function _reject_follow_up_queue is 'Private: raises the error for an
 -- did.
 --
 -- Locks:  tries table queue, held until the transaction ends.
--- Raises: nothing.
 create or replace function _try_lock_queue_table()
 returns boolean
 language plpgsql
@@ -8153,9 +8033,6 @@ $$;
 comment on function _try_lock_queue_table is 'Private: takes the lock of _lock_queue_table if it is free, and returns whether it did.';
 
 -- _is_paused: returns whether a queue is paused now, given its id and its column `paused`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_paused(queue_id bigint, paused boolean)
 returns boolean
 language sql
@@ -8167,7 +8044,6 @@ comment on function _is_paused is 'Private: returns whether a queue is paused no
 -- _job_settings: returns the settings that apply to a job, given its queue version and an object
 -- with its own values.
 --
--- Locks:  none.
 -- Raises: a data exception if an own value does not have the type of its setting.
 create or replace function _job_settings(settings queue, own jsonb default '{}')
 returns jsonb
@@ -8192,9 +8068,6 @@ $$;
 comment on function _job_settings is 'Private: returns the settings that apply to a job, given its queue version and an object with its own values.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _epoch_lock_key()
 returns bigint
 language sql
@@ -8204,9 +8077,6 @@ return 'timeline'::regclass::bigint << 31;
 comment on function _epoch_lock_key is 'Private: returns the key of the advisory lock that protects a change of the epoch.';
 
 -- _failover_is_checked: returns whether this session has called _handle_failover.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failover_is_checked()
 returns boolean
 language sql
@@ -8217,7 +8087,6 @@ comment on function _failover_is_checked is 'Private: returns whether this sessi
 
 -- _flush_wal: flushes the WAL to disk without a commit.
 --
--- Locks:  none.
 -- Raises: what an event trigger raises for CREATE SEQUENCE.
 -- Notes:  Before version 17, PostgreSQL has no function for this. It does write the initial state
 --         of a new unlogged sequence to disk at once, and must flush the WAL first.
@@ -8244,7 +8113,6 @@ comment on function _flush_wal is 'Private: flushes the WAL to disk without a co
 --         Other sessions wait for the new epoch, not for that transaction.
 --         ROW EXCLUSIVE on lost_ids until the transaction ends, so set_storage cannot change the
 --         storage during the check.
--- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
 --         or claims.
 create or replace function _handle_failover()
@@ -8300,9 +8168,6 @@ $$;
 comment on function _handle_failover is 'Private: starts a new epoch if the server''s WAL timeline has changed, or if the server has emptied unlogged tables.';
 
 -- _is_unlogged: returns whether set_storage has made this installation unlogged.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_unlogged()
 returns boolean
 language sql
@@ -8315,9 +8180,6 @@ $$;
 comment on function _is_unlogged is 'Private: returns whether set_storage has made this installation unlogged.';
 
 -- _record_failover_check: makes _failover_is_checked true for this session.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_failover_check(wal_timeline bigint)
 returns text
 language sql
@@ -8329,7 +8191,6 @@ comment on function _record_failover_check is 'Private: makes _failover_is_check
 -- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
 --
 -- Locks:  none; the caller holds _epoch_lock_key.
--- Raises: nothing.
 -- Notes:  A rollback does not undo this. The skip stops at the last id of the shard, so that claims
 --         still work there.
 create or replace function _start_epoch(step bigint, at_least bigint)
@@ -8351,8 +8212,6 @@ comment on function _start_epoch is 'Private: raises the epoch, skips a million 
 
 -- _wal_timeline: returns the server's WAL timeline, counted from 0.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The timeline rises with each promotion or point-in-time recovery, after which the server
 --         can reissue ids and tokens from lost commits. Returns 0 if the server does not expose WAL
 --         file names (Aurora).
@@ -8375,8 +8234,6 @@ comment on function _wal_timeline is 'Private: returns the server''s WAL timelin
 
 -- _channel: returns the notification channel of a queue, pgq_<oid>_<queue id>.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any role can listen on any channel, so the name contains only ids.
 create or replace function _channel(queue_id bigint)
 returns text
@@ -8387,9 +8244,6 @@ return format('pgq_%s_%s', 'queue'::regclass::oid::bigint, queue_id);
 comment on function _channel is 'Private: returns the notification channel of a queue, pgq_<oid>_<queue id>.';
 
 -- _idle_lock_key: returns the key of the advisory lock that idle consumers of a queue hold.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _idle_lock_key(queue_id bigint)
 returns bigint
 language sql
@@ -8400,8 +8254,6 @@ comment on function _idle_lock_key is 'Private: returns the key of the advisory 
 
 -- _is_due_soon: returns whether a new job is due soon enough to notify idle consumers of it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Consumers find a later job by polling.
 create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
 returns boolean
@@ -8415,7 +8267,6 @@ comment on function _is_due_soon is 'Private: returns whether a new job is due s
 -- payload says how soon the consumer should claim.
 --
 -- Locks:  tries the queue's idle lock and releases it at once.
--- Raises: nothing.
 -- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
 --         No consumer is idle if the lock is available exclusively. The same holds if it is
 --         unavailable even in shared mode, because another producer then has it exclusively. The
@@ -8456,7 +8307,6 @@ comment on function _notify_of_jobs is 'Private: sends a notification if the que
 -- that no longer count toward max_running.
 --
 -- Locks:  as _notify_of_jobs.
--- Raises: nothing.
 create or replace function _notify_job_queues(ids bigint[])
 returns void
 language plpgsql
@@ -8492,8 +8342,6 @@ comment on function _notify_job_queues is 'Private: notifies the idle consumers 
 -- _notify_queue_change: tells workers that a queue was created or dropped. The payload is empty for
 -- a new queue, and the channel of a dropped one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A queue that is created again has another channel and idle lock. A notification only
 --         makes a worker call wait_begin again, so all installations can share the channel.
 create or replace function _notify_queue_change(changed queue, dropped boolean)
@@ -8514,7 +8362,6 @@ comment on function _notify_queue_change is 'Private: tells workers that a queue
 -- _notify_running: tells workers which running jobs the caller is about to end.
 --
 -- Locks:  none. The caller has locked the job rows.
--- Raises: nothing.
 -- Notes:  A notification only makes the job's worker renew the lease early. So all installations
 --         can share the channel, and a forged notification ends no job.
 create or replace function _notify_running(ids bigint[])
@@ -8541,8 +8388,6 @@ comment on function _notify_running is 'Private: tells workers which running job
 -- _notify_waiters: returns the number of sessions, in all databases, that wait for the lock of
 -- NOTIFY.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A transaction that has notified locks "database 0" until its commit is durable.
 create or replace function _notify_waiters()
 returns integer
@@ -8568,7 +8413,6 @@ comment on function _notify_waiters is 'Private: returns the number of sessions,
 -- _no_idle_consumer: returns true only if no consumer of the queue is idle.
 --
 -- Locks:  tries the queue's idle lock exclusively and releases it at once.
--- Raises: nothing.
 -- Notes:  Idle consumers hold the lock in shared mode (wait_begin). False can also mean that
 --         another producer is testing the lock; _notify_of_jobs distinguishes the two.
 create or replace function _no_idle_consumer(queue_id bigint)
@@ -8583,7 +8427,6 @@ comment on function _no_idle_consumer is 'Private: returns true only if no consu
 -- _notify_if_idle: tells the idle consumers of a queue that a job can start.
 --
 -- Locks:  as _notify_of_jobs.
--- Raises: nothing.
 create or replace function _notify_if_idle(queue_id bigint)
 returns void
 language sql
@@ -8594,8 +8437,6 @@ comment on function _notify_if_idle is 'Private: tells the idle consumers of a q
 
 -- _budget_is_per_queue: returns whether sweep(n) gives each queue its own n rows.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It does so from the default n up, so that a scheduler that calls sweep once a minute
 --         keeps up with many queues.
 create or replace function _budget_is_per_queue(n integer)
@@ -8609,8 +8450,6 @@ comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) g
 -- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
 -- of one queue, has reached its limit in this call.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
 --         again.
 create or replace function _budget_is_spent()
@@ -8634,9 +8473,6 @@ $$;
 comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
 
 -- _claim_budget_bytes: the bytes of jobs that each maintenance task may handle in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _claim_budget_bytes()
 returns bigint
 language sql
@@ -8646,9 +8482,6 @@ return 2::bigint * 1024 * 1024;
 comment on function _claim_budget_bytes is 'Private: the bytes of jobs that each maintenance task may handle in a claim.';
 
 -- _claim_budget_rows: the rows that each maintenance task may handle in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _claim_budget_rows()
 returns integer
 language sql
@@ -8660,8 +8493,6 @@ comment on function _claim_budget_rows is 'Private: the rows that each maintenan
 -- _cost_of_ending: the rows that a claim charges for each job that it ends, to its write limit,
 -- and to the budget of its maintenance during a backlog.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The job is copied to the dead jobs or the history, and may create a follow-up job. That
 --         takes several times as long as an update.
 create or replace function _cost_of_ending()
@@ -8673,9 +8504,6 @@ return 4;
 comment on function _cost_of_ending is 'Private: the rows that a claim charges for each job that it ends, to its write limit, and to the budget of its maintenance during a backlog.';
 
 -- _cost_of_review: the rows that maintenance charges for each call of _review_cancelled_job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cost_of_review()
 returns integer
 language sql
@@ -8685,9 +8513,6 @@ return 10;
 comment on function _cost_of_review is 'Private: the rows that maintenance charges for each call of _review_cancelled_job.';
 
 -- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _job_bytes(job_id bigint)
 returns bigint
 language plpgsql
@@ -8710,9 +8535,6 @@ comment on function _job_bytes is 'Private: returns the size of a live job''s JS
 
 -- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
 -- order, and charges them to its budget.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_within_budget(task text, ids bigint[])
 returns bigint[]
 language plpgsql
@@ -8786,9 +8608,6 @@ $$;
 comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
 
 -- _open_claim_budget: opens the budget for the maintenance in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _open_claim_budget()
 returns void
 language plpgsql
@@ -8815,8 +8634,6 @@ comment on function _open_claim_budget is 'Private: opens the budget for the mai
 -- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
 -- one of them had used.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Null selects every task that has begun.
 create or replace function _renew_budget(task text default null)
 returns bigint
@@ -8845,9 +8662,6 @@ comment on function _renew_budget is 'Private: gives tasks their rows again, but
 
 -- _renewable_rows: returns how many rows sweep(n) may add to its first n through _renew_budget. A
 -- call stops adding rows at a total of 100,000.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _renewable_rows(n integer)
 returns bigint
 language sql
@@ -8859,8 +8673,6 @@ comment on function _renewable_rows is 'Private: returns how many rows sweep(n) 
 -- _job_writes: returns a counter that increases with each job that this transaction updates or
 -- deletes.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The server counts the rows, so the counter includes all that a step causes indirectly.
 create or replace function _job_writes()
 returns bigint
@@ -8874,8 +8686,6 @@ comment on function _job_writes is 'Private: returns a counter that increases wi
 -- _new_write_limit: returns the value of _job_writes at which a call that begins to claim now must
 -- stop parking, unparking, evaluating or cancelling the jobs in its way.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claim passes this value to each of those steps as `write_limit`, in all rounds and
 --         queues, so their limits do not multiply. A step that reaches it has called
 --         _record_progress, and so the consumer claims again.
@@ -8891,8 +8701,6 @@ comment on function _new_write_limit is 'Private: returns the value of _job_writ
 -- _write_limit_for: returns write_limit, raised if necessary so that a claim can evaluate and lease
 -- n jobs, and pass a few others.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An earlier step, or the backlog of another queue of the call, may have reached the limit.
 create or replace function _write_limit_for(n integer, write_limit bigint)
 returns bigint
@@ -8903,9 +8711,6 @@ return greatest(write_limit, _job_writes() + 2::bigint * n + 100);
 comment on function _write_limit_for is 'Private: returns write_limit, raised if necessary so that a claim can evaluate and lease n jobs, and pass a few others.';
 
 -- _writes_until: returns how many more jobs the transaction may write until it reaches write_limit.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _writes_until(write_limit bigint)
 returns bigint
 language sql
@@ -8917,7 +8722,6 @@ comment on function _writes_until is 'Private: returns how many more jobs the tr
 -- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
 -- values that the options override.
 --
--- Locks:  none.
 -- Raises: as _check_other_job_options, _duration_option, _retry_for_option and
 --         _follow_up_request; JQ001 no such queue for on_failure; JQ007 result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
@@ -8980,7 +8784,6 @@ comment on function _apply_job_options is 'Private: validates the `options` of a
 -- _apply_retry_for: returns a request with the retry settings that its option retry_for chooses.
 -- The option has passed _apply_job_options.
 --
--- Locks:  none.
 -- Raises: as _retry_settings.
 create or replace function _apply_retry_for(target queue, r job_request)
 returns job_request
@@ -9024,7 +8827,6 @@ comment on function _apply_retry_for is 'Private: returns a request with the ret
 
 -- _boolean_option: returns the value of a boolean option, or false if it is absent.
 --
--- Locks:  none.
 -- Raises: 22023 for any other value, including null.
 create or replace function _boolean_option(options jsonb, name text)
 returns boolean
@@ -9044,7 +8846,6 @@ comment on function _boolean_option is 'Private: returns the value of a boolean 
 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
 returns void
@@ -9072,7 +8873,6 @@ comment on function _check_alignment is 'Private: rejects the options dedup_alig
 
 -- _check_arrays: rejects parallel arrays whose indexes do not correspond.
 --
--- Locks:  none.
 -- Raises: 22023 unless all have one dimension, start at index 1 and have the same length.
 -- Notes:  bounds holds the _array_bounds of each named array, or null if it was omitted.
 create or replace function _check_arrays(names text[], bounds text[])
@@ -9111,7 +8911,6 @@ comment on function _check_arrays is 'Private: rejects parallel arrays whose ind
 
 -- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the item.
 -- Notes:  The dedup options apply to the whole batch, so they are also checked for items without a
 --         key. '-' stands in for the missing key.
@@ -9143,7 +8942,6 @@ comment on function _check_batch_keys is 'Private: validates the dedup options a
 
 -- _check_bound: validates the number of rows that a count may read.
 --
--- Locks:  none.
 -- Raises: 22023 if bound is null or less than 1.
 create or replace function _check_bound(bound integer)
 returns void
@@ -9163,7 +8961,6 @@ comment on function _check_bound is 'Private: validates the number of rows that 
 
 -- _check_choice: rejects a value that is not one of the choices. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_choice(what text, value text, choices text[])
 returns void
@@ -9185,7 +8982,6 @@ comment on function _check_choice is 'Private: rejects a value that is not one o
 
 -- _check_dedup: rejects invalid or conflicting dedup options.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  timed is true if the job has a delay or run_at. item is its index in a batch.
 create or replace function _check_dedup(
@@ -9242,7 +9038,6 @@ comment on function _check_dedup is 'Private: rejects invalid or conflicting ded
 -- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
 -- infinity if forever is true.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  A double represents every whole millisecond of this range exactly.
 --         The range is tested twice because interval comparison uses 360-day years and
@@ -9275,7 +9070,6 @@ comment on function _check_duration is 'Private: rejects a duration outside 0 to
 
 -- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
 -- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
 create or replace function _check_filter(queue text, state text)
@@ -9296,7 +9090,6 @@ comment on function _check_filter is 'Private: rejects an unknown queue or state
 
 -- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_group(group_key text, item bigint default null)
 returns void
@@ -9321,7 +9114,6 @@ comment on function _check_group is 'Private: rejects an empty or oversized grou
 -- _check_group_limit: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is
 -- accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_group_limit(what text, value integer, most integer)
 returns void
@@ -9344,7 +9136,6 @@ comment on function _check_group_limit is 'Private: rejects a limit that is neit
 
 -- _check_job: validates the payload, headers, priority and run time of a job.
 --
--- Locks:  none.
 -- Raises: JQ007 if the payload or headers are too large; otherwise 22023.
 -- Notes:  Sizes are measured as JSON text, because a small stored value such as 1e131071 prints as
 --         131,072 bytes.
@@ -9402,7 +9193,6 @@ comment on function _check_job is 'Private: validates the payload, headers, prio
 
 -- _check_job_filter: validates a filter of find_jobs.
 --
--- Locks:  none.
 -- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
 -- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
 create or replace function _check_job_filter(filter jsonb)
@@ -9499,7 +9289,6 @@ comment on function _check_job_filter is 'Private: validates a filter of find_jo
 
 -- _check_job_option: validates the value of a job option that is not a duration.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_job_option(name text, value jsonb)
 returns void
@@ -9541,7 +9330,6 @@ comment on function _check_job_option is 'Private: validates the value of a job 
 
 -- _check_jobs: raises the error of _check_job for the first invalid item of a batch.
 --
--- Locks:  none.
 -- Raises: JQ007, 22023; DETAIL names the item.
 create or replace function _check_jobs(
   target queue,
@@ -9587,7 +9375,6 @@ comment on function _check_jobs is 'Private: raises the error of _check_job for 
 
 -- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_lease(what text, duration interval)
 returns void
@@ -9608,7 +9395,6 @@ comment on function _check_lease is 'Private: rejects an invalid lease duration.
 
 -- _check_links: validates depends_on and on_dead. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_links(depends_on bigint[], on_dead text)
 returns void
@@ -9634,7 +9420,6 @@ comment on function _check_links is 'Private: validates depends_on and on_dead. 
 
 -- _check_node: validates the structure of one node of a job tree.
 --
--- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void
@@ -9678,7 +9463,6 @@ comment on function _check_node is 'Private: validates the structure of one node
 
 -- _check_not_null: rejects a null argument.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_not_null(name text, value anyelement)
 returns void
@@ -9697,7 +9481,6 @@ comment on function _check_not_null is 'Private: rejects a null argument.';
 
 -- _check_options: rejects unknown keys in an options object.
 --
--- Locks:  none.
 -- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
 -- Notes:  `options` lets a function gain arguments without changing its signature. The caller
 --         first removes the keys that it knows.
@@ -9737,7 +9520,6 @@ comment on function _check_options is 'Private: rejects unknown keys in an optio
 -- _check_other_job_options: rejects unknown job options, and validates those that
 -- _apply_job_options does not check itself.
 --
--- Locks:  none.
 -- Raises: as _check_options, _duration_option, _check_lease and _check_job_option.
 create or replace function _check_other_job_options(options jsonb)
 returns void
@@ -9765,7 +9547,6 @@ comment on function _check_other_job_options is 'Private: rejects unknown job op
 
 -- _check_period: rejects months and years in `every` or in an aligned dedup_for.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  These periods have a fixed length and repeat from 1970, so some calendar months would
 --         have two of them and others none.
@@ -9793,7 +9574,6 @@ comment on function _check_period is 'Private: rejects months and years in `ever
 
 -- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_queue_list(
   queues text[],
@@ -9819,7 +9599,6 @@ comment on function _check_queue_list is 'Private: validates a list of queue nam
 -- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
 -- accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_run_options(
   max_attempts integer,
@@ -9878,7 +9657,6 @@ comment on function _check_run_options is 'Private: validates the lease, expiry 
 
 -- _check_run_time: rejects a run_at or delay that is out of range. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_run_time(run_at timestamptz, delay interval)
 returns void
@@ -9901,7 +9679,6 @@ comment on function _check_run_time is 'Private: rejects a run_at or delay that 
 
 -- _checked_pause_end: validates the arguments for the end of a pause, and returns that end.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _checked_pause_end(
   until timestamptz,
@@ -9932,7 +9709,6 @@ comment on function _checked_pause_end is 'Private: validates the arguments for 
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
 -- with _fixed_interval applied to its run options.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  _check_job and _apply_job_options validate the other fields. A check is called only if it
 --         can fail, because each call costs more than its condition.
@@ -9975,7 +9751,6 @@ comment on function _checked_request is 'Private: validates the run options, key
 
 -- _duration_option: returns the duration under a key of options, or null if there is none.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  A JSON number is rejected, because languages disagree about its unit.
 create or replace function _duration_option(options jsonb, key text, forever boolean default false)
@@ -10007,9 +9782,6 @@ $$;
 comment on function _duration_option is 'Private: returns the duration under a key of options, or null if there is none.';
 
 -- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _fits(value jsonb, max_bytes integer)
 returns boolean
 language sql
@@ -10019,9 +9791,6 @@ return octet_length(value::text) <= max_bytes;
 comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
 
 -- _follow_up_option_names: returns the keys that the `options` of on_failure may have.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_option_names()
 returns text[]
 language sql
@@ -10032,7 +9801,6 @@ comment on function _follow_up_option_names is 'Private: returns the keys that t
 
 -- _follow_up_request: validates the option on_failure, and returns the request that it describes.
 --
--- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
 -- Notes:  The queue need not exist. A follow-up job has no key and no link, so that no other job
 --         can absorb or delay it. It has no on_failure either, so that failures cannot loop.
@@ -10095,8 +9863,6 @@ comment on function _follow_up_request is 'Private: validates the option on_fail
 
 -- _has_retry_formula: returns whether _retry_formula is exact for a retry_for.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Below 80 seconds, the first delay is shorter than a second.
 create or replace function _has_retry_formula(seconds double precision)
 returns boolean
@@ -10107,9 +9873,6 @@ return seconds >= 80 and seconds = ceil(seconds);
 comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
 
 -- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
 returns boolean
 language sql
@@ -10122,9 +9885,6 @@ return case when jsonb_typeof(value) = 'number'
 comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
 
 -- _max_follow_up_bytes: returns the limit on the JSON text of the option on_failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_follow_up_bytes()
 returns integer
 language sql
@@ -10134,9 +9894,6 @@ return 8192;
 comment on function _max_follow_up_bytes is 'Private: returns the limit on the JSON text of the option on_failure.';
 
 -- _is_valid_duration: returns whether a duration is in range; see _check_duration.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_duration(duration interval)
 returns boolean
 language sql
@@ -10147,9 +9904,6 @@ return duration >= '0' and duration <= '9007199254740 ms'
 comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
 
 -- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_key(key text)
 returns boolean
 language sql
@@ -10159,9 +9913,6 @@ return octet_length(key) between 1 and 1000;
 comment on function _is_valid_key is 'Private: returns whether a dedup key or group key has 1 to 1000 bytes.';
 
 -- _is_valid_priority: returns whether a priority is in range.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_priority(priority integer)
 returns boolean
 language sql
@@ -10171,9 +9922,6 @@ return priority between -32768 and 32767;
 comment on function _is_valid_priority is 'Private: returns whether a priority is in range.';
 
 -- _is_valid_run_at: returns whether a run time is finite and at most 285 years after `clock`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_run_at(run_at timestamptz, clock timestamptz)
 returns boolean
 language sql
@@ -10183,9 +9931,6 @@ return isfinite(run_at) and run_at <= clock + interval '9007199254740 ms';
 comment on function _is_valid_run_at is 'Private: returns whether a run time is finite and at most 285 years after `clock`.';
 
 -- _is_valid_retry_for: returns whether retry_for is in range.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_retry_for(retry_for interval)
 returns boolean
 language sql
@@ -10196,8 +9941,6 @@ comment on function _is_valid_retry_for is 'Private: returns whether retry_for i
 
 -- _job_option_names: returns the keys that the `options` of a job may have.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner replaces a call with its result, so enqueue does not run the query. Every
 --         migration replaces this function, which invalidates those plans.
 create or replace function _job_option_names()
@@ -10210,9 +9953,6 @@ comment on function _job_option_names is 'Private: returns the keys that the `op
 
 -- _longest_retry_delay: returns the retry_max_delay, in seconds, that _retry_settings would choose
 -- for a retry_for of `seconds` and no other setting.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _longest_retry_delay(seconds double precision)
 returns double precision
 language sql
@@ -10223,7 +9963,6 @@ comment on function _longest_retry_delay is 'Private: returns the retry_max_dela
 
 -- _retry_for_option: returns the option retry_for, or null if there is none.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _retry_for_option(options jsonb)
 returns interval
@@ -10249,8 +9988,6 @@ comment on function _retry_for_option is 'Private: returns the option retry_for,
 -- _retry_formula: returns the max_attempts that _retry_settings would choose for a retry_for of
 -- `seconds` and no other setting. `longest` is the result of _longest_retry_delay.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The delays double from one second until they reach the longest one, which then repeats.
 --         Their sum must be 1.25 times retry_for, because the lowest jitter is 0.8.
 create or replace function _retry_formula(seconds double precision, longest double precision)
@@ -10267,7 +10004,6 @@ comment on function _retry_formula is 'Private: returns the max_attempts that _r
 -- _retry_settings: returns the retry settings of a call that has the option retry_for, with a value
 -- for each one that is null.
 --
--- Locks:  none.
 -- Raises: 22023 for an invalid value, or if the given settings contradict retry_for; the warning
 --         01JQ1 if expires_in is shorter.
 -- Notes:  The result does not depend on the queue, so a call means the same in every queue.
@@ -10371,9 +10107,6 @@ $$;
 comment on function _retry_settings is 'Private: returns the retry settings of a call that has the option retry_for, with a value for each one that is null.';
 
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
 returns boolean
 language sql
@@ -10384,9 +10117,6 @@ comment on function _is_valid_headers is 'Private: returns whether headers are a
 
 -- _is_plain_follow_up: returns whether the option on_failure is valid and has no settings, only the
 -- name of a queue and perhaps headers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_plain_follow_up(on_failure jsonb)
 returns boolean
 language sql
@@ -10400,9 +10130,6 @@ return case when jsonb_typeof(on_failure -> 'queue') = 'string'
 comment on function _is_plain_follow_up is 'Private: returns whether the option on_failure is valid and has no settings, only the name of a queue and perhaps headers.';
 
 -- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_external_id(value jsonb)
 returns boolean
 language sql
@@ -10412,9 +10139,6 @@ return jsonb_typeof(value) = 'string' and _is_valid_key(value #>> '{}');
 comment on function _is_valid_external_id is 'Private: returns whether a JSON value is a string of 1 to 1000 bytes.';
 
 -- _is_valid_position: returns whether _check_job would accept a priority, a delay and a run time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_position(
   priority integer,
   delay interval,
@@ -10431,9 +10155,6 @@ return (priority is null or _is_valid_priority(priority))
 comment on function _is_valid_position is 'Private: returns whether _check_job would accept a priority, a delay and a run time.';
 
 -- _is_valid_content: returns whether _check_job would accept a payload and headers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql
@@ -10444,8 +10165,6 @@ comment on function _is_valid_content is 'Private: returns whether _check_job wo
 
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Inlined, so that a batch is validated without a function call for each item.
 create or replace function _is_valid_job(
   payload jsonb,
@@ -10468,7 +10187,6 @@ comment on function _is_valid_job is 'Private: returns whether _check_job would 
 --
 -- Locks:  as _kept_lane and _register_producer. Concurrent producers may insert the same lane
 --         twice.
--- Raises: nothing.
 create or replace function _add_lane(
   lane_id bigint,
   ordered boolean default false,
@@ -10504,7 +10222,6 @@ comment on function _add_lane is 'Private: inserts a lane unless it exists with 
 -- returns whether a head is behind, that is, still within a run of expired jobs.
 --
 -- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
--- Raises: nothing.
 -- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
 create or replace function _advance_heads(queue_id bigint)
 returns boolean
@@ -10618,7 +10335,6 @@ comment on function _advance_heads is 'Private: advances the head of each lane o
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
 -- Locks:  watermark rows older than 10 seconds (SKIP LOCKED); as _record_passed_producers.
--- Raises: nothing.
 -- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
   lane_id bigint,
@@ -10685,9 +10401,6 @@ $$;
 comment on function _advance_tail is 'Private: appends the watermark that ends a lane sweep, and prunes old watermarks.';
 
 -- _all_lanes: the lane id under which a producer registers for every lane.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _all_lanes()
 returns bigint
 language sql
@@ -10699,8 +10412,6 @@ comment on function _all_lanes is 'Private: the lane id under which a producer r
 -- _batch_clock: returns the time from which the next job of a batch counts its run time. `clock` is
 -- the time at which the producer has registered.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The jobs of a large batch must not share one run_at. _unclaim could not put a job between
 --         them. And a search in a group starts at the time of the queue's tail (_queue_tail), where
 --         job_place has no id to break ties. Each claim would therefore pass all of the group's
@@ -10716,7 +10427,6 @@ comment on function _batch_clock is 'Private: returns the time from which the ne
 -- _lock_is_free: returns whether no other session holds an advisory lock.
 --
 -- Locks:  tries the lock exclusively and releases it at once.
--- Raises: nothing.
 create or replace function _lock_is_free(key bigint)
 returns boolean
 language sql
@@ -10727,8 +10437,6 @@ comment on function _lock_is_free is 'Private: returns whether no other session 
 
 -- _lane_lock_key: returns the key of the advisory lock that every open producer of a lane holds.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The table OID separates the key from those of other installations and applications. A
 --         collision is harmless: one lane's producer then delays the watermarks of both.
 create or replace function _lane_lock_key(lane_id bigint)
@@ -10740,9 +10448,6 @@ return lane_id # ('lane'::regclass::bigint << 31);
 comment on function _lane_lock_key is 'Private: returns the key of the advisory lock that every open producer of a lane holds.';
 
 -- _time_bucket: returns the start of the 100 ms bucket that contains an instant.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _time_bucket(instant timestamptz)
 returns timestamptz
 language sql
@@ -10753,8 +10458,6 @@ comment on function _time_bucket is 'Private: returns the start of the 100 ms bu
 
 -- _first_jobs: returns the first n jobs of a lane in a range of run_at, in claim order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _first_jobs(
   lane bigint,
@@ -10777,7 +10480,6 @@ comment on function _first_jobs is 'Private: returns the first n jobs of a lane 
 -- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
 --
 -- Locks:  as _add_lane.
--- Raises: nothing.
 create or replace function _flag_queue_side_rows(queue_id bigint)
 returns void
 language plpgsql
@@ -10795,7 +10497,6 @@ comment on function _flag_queue_side_rows is 'Private: makes the claims of a que
 --
 -- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
 --         jobs.
--- Raises: nothing.
 -- Notes:  Call it in FROM, where the planner inlines it, and call _add_lane if it returns no row.
 --         The lane of priority 0 is never removed and needs no check.
 --         Maintenance locks a lane's rows and then looks for producers; a producer registers and
@@ -10812,9 +10513,6 @@ $$;
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
 
 -- _lane_sweep_is_due: returns whether a claim should sweep the lane with this watermark.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lane_sweep_is_due(watermark mark, clock timestamptz)
 returns boolean
 language sql
@@ -10829,7 +10527,6 @@ comment on function _lane_sweep_is_due is 'Private: returns whether a claim shou
 -- exclusive mode.
 --
 -- Locks:  tries the lock in shared mode and releases it at once.
--- Raises: nothing.
 create or replace function _lock_is_shareable(key bigint)
 returns boolean
 language sql
@@ -10840,9 +10537,6 @@ comment on function _lock_is_shareable is 'Private: returns whether no other ses
 
 -- _max_drained_lanes: the number of lanes without jobs that a queue may keep, besides that of
 -- priority 0.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_drained_lanes()
 returns integer
 language sql
@@ -10853,8 +10547,6 @@ comment on function _max_drained_lanes is 'Private: the number of lanes without 
 
 -- _max_expired_run: the number of expired jobs that one scan of a lane may pass.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This exceeds the rows of a budget, because passing a job only reads it.
 create or replace function _max_expired_run()
 returns integer
@@ -10866,9 +10558,6 @@ comment on function _max_expired_run is 'Private: the number of expired jobs tha
 
 -- _max_tested_buckets: the number of time buckets whose locks one call tests. They span ten
 -- minutes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_tested_buckets()
 returns integer
 language sql
@@ -10899,7 +10588,6 @@ comment on function _next_job_id is 'Private: returns a new job id to a caller t
 -- producer, and returns an empty list of lanes in the form of _registered_lanes.
 --
 -- Locks:  as _handle_failover.
--- Raises: nothing.
 -- Notes:  _registered_lanes is not null after the first registration, even if that is rolled back.
 --         The check need not be repeated then, because a rollback does not undo a new epoch.
 create or replace function _prepare_first_registration()
@@ -10920,7 +10608,6 @@ comment on function _prepare_first_registration is 'Private: checks for a failov
 --
 -- Locks:  shared advisory locks on the lane and on its current time bucket, until the transaction
 --         ends. Producers never wait for each other.
--- Raises: nothing.
 -- Notes:  Jobs do not commit in run_at order, so a watermark could pass an uncommitted job and hide
 --         it from claims. Watermarks therefore stop at the first locked bucket (_producer_horizon).
 create or replace function _register_producer(lane_id bigint)
@@ -10964,9 +10651,6 @@ comment on function _register_producer is 'Private: registers the transaction as
 
 -- _registered_lanes: returns the ids of the lanes for which this transaction is a producer,
 -- separated by commas. It returns null until the session first registers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _registered_lanes()
 returns text
 language sql
@@ -10977,8 +10661,6 @@ comment on function _registered_lanes is 'Private: returns the ids of the lanes 
 
 -- _set_registered_lanes: sets what _registered_lanes returns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The setting is local to the transaction, so a rollback to a savepoint undoes it together
 --         with the producer's locks.
 create or replace function _set_registered_lanes(lane_ids text)
@@ -10993,7 +10675,6 @@ comment on function _set_registered_lanes is 'Private: sets what _registered_lan
 -- Time buckets before `since` are ignored.
 --
 -- Locks:  tries the advisory locks of the lane and of past buckets, and releases each at once.
--- Raises: nothing.
 -- Notes:  The caller must read jobs in a later statement to see all commits before that time.
 --         Transaction ids cannot replace these locks. pg_snapshot_xmax misses open producers, and
 --         with pg_snapshot_xmin an unrelated open transaction stops every watermark.
@@ -11026,8 +10707,6 @@ comment on function _producer_horizon is 'Private: returns the time before which
 
 -- _watermark: returns the current watermark of a lane, or no row if it has none.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
 --         relies on the pinned search_path of the calling function.
 --         After the clock is set back, new jobs can lie below the watermark. Callers guard against
@@ -11048,9 +10727,6 @@ $$;
 comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
 
 -- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_tail(queue_id bigint, clock timestamptz)
 returns timestamptz
 language plpgsql
@@ -11075,7 +10751,6 @@ comment on function _queue_tail is 'Private: returns a lower bound on run_at for
 -- and `until`. The caller has moved the head to `until` or beyond.
 --
 -- Locks:  as _bucket_is_free.
--- Raises: nothing.
 -- Notes:  Only the end of a long range is tested. _advance_tail records an earlier producer.
 create or replace function _record_passed_producers(
   lane_id bigint,
@@ -11112,7 +10787,6 @@ comment on function _record_passed_producers is 'Private: records the open produ
 -- run_at.
 --
 -- Locks:  as _register_producer, for each lane.
--- Raises: nothing.
 create or replace function _register_job_lanes(ids bigint[])
 returns timestamptz
 language plpgsql
@@ -11140,7 +10814,6 @@ comment on function _register_job_lanes is 'Private: calls _register_producer fo
 -- _remove_drained_lanes: removes up to n lanes of a queue that have no jobs, and returns the count.
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
--- Raises: nothing.
 -- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
@@ -11218,8 +10891,6 @@ comment on function _remove_drained_lanes is 'Private: removes up to n lanes of 
 
 -- _restore_queue_lanes: adds each missing lane of a queue that has jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue.
 create or replace function _restore_queue_lanes(queue_id bigint)
 returns void
@@ -11253,8 +10924,6 @@ comment on function _restore_queue_lanes is 'Private: adds each missing lane of 
 -- _starts_with_expired_job: returns whether the first unclaimed job of any lane of a queue has
 -- expired.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner settings are those of _run_claim.
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
 returns boolean
@@ -11286,9 +10955,6 @@ $$;
 comment on function _starts_with_expired_job is 'Private: returns whether the first unclaimed job of any lane of a queue has expired.';
 
 -- _sweep_bounds: returns the watermark between whose tail and head a lane is swept.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_bounds(lane_id bigint, clock timestamptz)
 returns mark
 language plpgsql
@@ -11322,8 +10988,6 @@ comment on function _sweep_bounds is 'Private: returns the watermark between who
 
 -- _import_lock_key: returns the advisory lock key with which an import stops a queue's heads.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No lane has a negative id. Sweeps would recover jobs below a head, but not in order.
 create or replace function _import_lock_key(queue_id bigint)
 returns bigint
@@ -11336,7 +11000,6 @@ comment on function _import_lock_key is 'Private: returns the advisory lock key 
 -- _no_open_producer: returns true only if no other transaction is a producer of a lane.
 --
 -- Locks:  as _lock_is_free.
--- Raises: nothing.
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
 language sql
@@ -11346,9 +11009,6 @@ return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_
 comment on function _no_open_producer is 'Private: returns true only if no other transaction is a producer of a lane.';
 
 -- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
 returns bigint
 language sql
@@ -11359,8 +11019,6 @@ comment on function _bucket_lock_key is 'Private: returns the advisory lock key 
 
 -- _queue_lanes: returns the lanes of a queue, each with the position from which to read its jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The position is the lane's tail watermark, unless the clock was set back before it.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _queue_lanes(queue_id bigint, clock timestamptz)
@@ -11382,7 +11040,6 @@ comment on function _queue_lanes is 'Private: returns the lanes of a queue, each
 -- a lane in a time bucket.
 --
 -- Locks:  as _lock_is_free.
--- Raises: nothing.
 create or replace function _bucket_is_free(lane_id bigint, bucket timestamptz)
 returns boolean
 language sql
@@ -11395,7 +11052,6 @@ comment on function _bucket_is_free is 'Private: returns true only if no other t
 -- _producer_clock: does the same as _register_producer, in a form that the planner inlines.
 --
 -- Locks:  as _register_producer.
--- Raises: nothing.
 -- Notes:  The two common cases do not call _register_producer, which a new session would first have
 --         to compile and plan.
 --         The argument is evaluated several times, so it should be a column or a variable.
@@ -11459,8 +11115,6 @@ comment on function _add_error_details is 'Private: stores details with a job''s
 -- _attempt_start: returns one row with the time of the claim that gave a job its lease. The time is
 -- null if the job has no lease or the time is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
 --         at the attempt's deadline. Whatever gives a lease another end must call _record_start
 --         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.
@@ -11518,7 +11172,6 @@ comment on function _copy_errors is 'Private: gives a new job the error history 
 -- _delete_done_job: deletes a job's history row, even an expired one. Returns whether it existed.
 --
 -- Locks:  the row.
--- Raises: nothing.
 create or replace function _delete_done_job(job_id bigint)
 returns boolean
 language plpgsql
@@ -11541,7 +11194,6 @@ comment on function _delete_done_job is 'Private: deletes a job''s history row, 
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
--- Raises: nothing.
 -- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
 --         partition of the ring that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
@@ -11599,7 +11251,6 @@ comment on function _delete_expired_history is 'Private: deletes up to n rows th
 -- true if it has stopped after n rows; null means no limit.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  _sweep_steps finds a job only through its rows with sweep_at, so these stay until the
 --         job's other rows are gone.
 create or replace function _delete_steps(ids bigint[], n bigint)
@@ -11654,8 +11305,6 @@ comment on function _delete_steps is 'Private: deletes the steps, waits and sign
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
 create or replace function _expiry_days(part regclass)
 returns daterange
@@ -11682,8 +11331,6 @@ comment on function _expiry_days is 'Private: returns the range of days (UTC) on
 
 -- _has_succeeded: returns whether history shows that a job was acked.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead letter does not count, because it stands for a job that has failed.
 create or replace function _has_succeeded(job_id bigint)
 returns boolean
@@ -11711,7 +11358,6 @@ comment on function _has_succeeded is 'Private: returns whether history shows th
 -- have. `is_valid` is null if the index does not exist.
 --
 -- Locks:  none. pg_partition_tree would lock the partitions, and so wait for a sweep's truncation.
--- Raises: nothing.
 -- Notes:  A job is irregular if it was cancelled, or ended before its enqueue time because a clock
 --         was set back. An ack therefore adds no entry. _irregular_history repeats the predicate.
 create or replace function _history_indexes()
@@ -11740,8 +11386,6 @@ comment on function _history_indexes is 'Private: returns the index of irregular
 
 -- _history_row: returns the row of done_job that records an ended job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
 --         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
@@ -11776,9 +11420,6 @@ $$;
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
 
 -- _last_sweep_at: returns when the last sweep was started or reserved, or null if none was.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _last_sweep_at()
 returns timestamptz
 language sql
@@ -11791,9 +11432,6 @@ $$;
 comment on function _last_sweep_at is 'Private: returns when the last sweep was started or reserved, or null if none was.';
 
 -- _letter_of: returns the live dead letter of a job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _letter_of(job_id bigint)
 returns bigint
 language plpgsql
@@ -11816,7 +11454,6 @@ comment on function _letter_of is 'Private: returns the live dead letter of a jo
 -- _link_dead_letter: ensures that a dead letter's error history has an entry of the job that died.
 --
 -- Locks:  none; the dead letter is new.
--- Raises: nothing.
 -- Notes:  get_result and _successor find the dead letter through that entry, and _replayed_id the
 --         job. A job that expired or lost its parent may never have failed. Trims the history as
 --         _record_errors does.
@@ -11851,8 +11488,6 @@ comment on function _link_dead_letter is 'Private: ensures that a dead letter''s
 -- _next_side_row_check: returns one row with the time at which a sweep next checks a side row that
 -- lives as long as its job is stored.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `created_at` is null for a row that does not record its age.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _next_side_row_check(
@@ -11881,7 +11516,6 @@ comment on function _next_side_row_check is 'Private: returns one row with the t
 -- claim must call _start_custom_lease for each job.
 --
 -- Locks:  the queue's rows of custom_lease (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  The function is strict, so other claims do not call it. A period reaches one minute
 --         ahead, so a steady consumer writes once a minute. It replaces the periods near it, or all
 --         periods if the queue has 16. pop needs none, because _attempt_start knows its label.
@@ -11946,7 +11580,6 @@ comment on function _note_custom_lease is 'Private: ensures that custom_lease co
 --
 -- Locks:  the rows of job_error that it trims. The caller has locked the jobs and has not yet
 --         changed them.
--- Raises: nothing.
 -- Notes:  errors parallels ids, which ascend. Keeps the first entry and the latest 19. A last_error
 --         without an entry, such as one from release 0001, becomes the first entry.
 create or replace function _record_errors(ids bigint[], errors text[])
@@ -11993,7 +11626,6 @@ comment on function _record_errors is 'Private: adds the current attempt of each
 -- _record_start: stores the start of an attempt, unless it is already stored. Null means unknown.
 --
 -- Locks:  as _sweep_attempt_starts. The caller has locked the job, or the job has ended.
--- Raises: nothing.
 -- Notes:  Each new row has two old ones checked, which limits the table's size without sweeps.
 --         Above READ COMMITTED, that check could cause a serialization failure.
 --         ON CONFLICT alone would wait for a transaction that has checked the existing row.
@@ -12026,7 +11658,6 @@ comment on function _record_start is 'Private: stores the start of an attempt, u
 -- and returns that timeout.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  Claims call this only if _note_custom_lease returns null. The function is strict, so
 --         claims without a timeout do not call it.
 create or replace function _start_custom_lease(
@@ -12052,8 +11683,6 @@ comment on function _start_custom_lease is 'Private: records the start of an att
 
 -- _start_of_done: returns the start of the attempt in which a done or cancelled job ended, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An imported job has the start itself in restore_data. Any other has its last lease.
 create or replace function _start_of_done(ended done_job)
 returns timestamptz
@@ -12087,8 +11716,6 @@ comment on function _start_of_done is 'Private: returns the start of the attempt
 -- _successor: returns the latest dead letter or replay that succeeds a job, or null. That job may
 -- have ended since.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each successor has a copy of the job's first error; see _link_dead_letter.
 create or replace function _successor(job_id bigint)
 returns bigint
@@ -12117,7 +11744,6 @@ comment on function _successor is 'Private: returns the latest dead letter or re
 -- attempt of a stored job, and returns whether more may be due.
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -12156,7 +11782,6 @@ comment on function _sweep_attempt_starts is 'Private: checks up to n rows of at
 -- returns whether more may be due.
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
--- Raises: nothing.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql
@@ -12198,7 +11823,6 @@ comment on function _sweep_errors is 'Private: checks up to n error histories, d
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
 --         cannot be locked within 20 ms is left for the next call.
--- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
 create or replace function _sweep_history()
@@ -12257,7 +11881,6 @@ comment on function _sweep_history is 'Private: removes history that expired bef
 -- stored, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_retry_states(n integer)
 returns boolean
 language plpgsql
@@ -12295,7 +11918,6 @@ comment on function _sweep_retry_states is 'Private: checks up to n rows of retr
 -- stored, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_step_failures(n integer)
 returns boolean
 language plpgsql
@@ -12333,7 +11955,6 @@ comment on function _sweep_step_failures is 'Private: checks up to n rows of ste
 -- returns whether more may be due.
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean
@@ -12380,7 +12001,6 @@ comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, 
 -- expired before today (UTC). Returns whether more may be due.
 --
 -- Locks:  as _try_history_lock and _delete_expired_history.
--- Raises: nothing.
 -- Notes:  For claims. A claim may be part of a long transaction, so it must not truncate.
 create or replace function _trim_unswept_history(clock timestamptz)
 returns boolean
@@ -12422,7 +12042,6 @@ comment on function _trim_unswept_history is 'Private: if no sweep has started f
 -- _try_history_lock: returns whether this transaction is the one that may remove expired history.
 --
 -- Locks:  tries an advisory lock, which lasts until the transaction ends.
--- Raises: nothing.
 create or replace function _try_history_lock()
 returns boolean
 language sql
@@ -12437,8 +12056,6 @@ comment on function _try_history_lock is 'Private: returns whether this transact
 -- _with_postponed_side_rows: returns those of the jobs that have a side row whose next check
 -- _next_side_row_check may have chosen.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A row that is due counts too, because a concurrent sweep may be postponing it.
 create or replace function _with_postponed_side_rows(ids bigint[])
 returns bigint[]
@@ -12471,8 +12088,6 @@ comment on function _with_postponed_side_rows is 'Private: returns those of the 
 
 -- _add_dead_scan: adds a range to dead_scan.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The exception block gives the row a new transaction id as its xmin, which is higher than
 --         that of every open transaction. _recheck_dead_jobs relies on this.
 create or replace function _add_dead_scan(
@@ -12513,8 +12128,6 @@ comment on function _add_dead_scan is 'Private: adds a range to dead_scan.';
 -- _dead_scan_start: returns the dead_at after which sweeps look for jobs past the queue's
 -- keep_dead.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A position in the future is ignored, because the clock was set back.
 --         Call it in FROM, where the planner inlines it, as _watermark.
 create or replace function _dead_scan_start(queue_id bigint, clock timestamptz)
@@ -12530,9 +12143,6 @@ $$;
 comment on function _dead_scan_start is 'Private: returns the dead_at after which sweeps look for jobs past the queue''s keep_dead.';
 
 -- _died_of_expiry: returns whether a dead job has expired, or has died with an ancestor that has.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _died_of_expiry(job_id bigint)
 returns boolean
 language plpgsql
@@ -12560,9 +12170,6 @@ comment on function _died_of_expiry is 'Private: returns whether a dead job has 
 
 -- _keep_unwanted: returns how long a queue whose keep_dead is forever keeps a job that is not meant
 -- to run again, such as an expired one.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _keep_unwanted()
 returns interval
 language sql
@@ -12573,9 +12180,6 @@ comment on function _keep_unwanted is 'Private: returns how long a queue whose k
 
 -- _keep_without_cause: returns how long a queue keeps a job that on_dead has cancelled, if no
 -- redrive can restore that job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _keep_without_cause(queue_id bigint)
 returns interval
 language plpgsql
@@ -12598,8 +12202,6 @@ comment on function _keep_without_cause is 'Private: returns how long a queue ke
 -- _own_keep_dead: returns the keep_dead of a job, or null if that of its queue applies. `redrives`
 -- is the job's column.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
 create or replace function _own_keep_dead(job_id bigint, redrives integer)
 returns interval
@@ -12625,7 +12227,6 @@ comment on function _own_keep_dead is 'Private: returns the keep_dead of a job, 
 -- or have expired, are deleted.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The queue's keep_dead can change, so _purge_by_own_retention tests it for an expired job.
 create or replace function _schedule_dead_purges(ids bigint[])
 returns void
@@ -12662,7 +12263,6 @@ comment on function _schedule_dead_purges is 'Private: records when those of the
 -- imported or unblocked.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The range is added even if no sweep has passed it, because one may be doing so.
 create or replace function _start_dead_retention(ids bigint[])
 returns void
@@ -12690,7 +12290,6 @@ comment on function _start_dead_retention is 'Private: makes sweeps apply keep_d
 -- longer be or become dead, and returns whether more may be due.
 --
 -- Locks:  the rows of job_retention (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_job_retentions(n integer)
 returns boolean
 language plpgsql
@@ -12725,8 +12324,6 @@ comment on function _sweep_job_retentions is 'Private: checks up to n rows of jo
 
 -- _until_cause_ends: returns the keep_until of a cancelled job that stays as long as a dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The time is finite, because some drivers cannot read infinity from the view done_jobs.
 create or replace function _until_cause_ends()
 returns timestamptz
@@ -12739,8 +12336,6 @@ comment on function _until_cause_ends is 'Private: returns the keep_until of a c
 -- _backlogged_groups: returns the first groups whose due jobs may be unable to run, in claim
 -- order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads only the next n ready jobs of each lane. A group is `large` if at least 100 of them
 --         belong to it.
 create or replace function _backlogged_groups(
@@ -12817,8 +12412,6 @@ comment on function _backlogged_groups is 'Private: returns the first groups who
 -- _blocked_in_group: returns whether a retried or released job must wait for another in its group.
 -- That is an earlier slot holder that is not yet due, or a blocking dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A group with unlimited slots can have any number of holders, so only the next are read.
 --         A wrong false merely makes a consumer claim sooner.
 create or replace function _blocked_in_group(holder job)
@@ -12861,7 +12454,6 @@ comment on function _blocked_in_group is 'Private: returns whether a retried or 
 -- null, it examines only the next n groups.
 --
 -- Locks:  the row of group_sweep that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.
@@ -12955,8 +12547,6 @@ comment on function _defer_group_unparks is 'Private: records the groups that ha
 
 -- _excess_slot_holders: returns the slot holders beyond a group's limit that can be parked.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A holder that precedes a running job is excluded. The running job could be retried or
 --         released and would then overtake it.
 create or replace function _excess_slot_holders(holders bigint[], slots integer)
@@ -12989,7 +12579,6 @@ comment on function _excess_slot_holders is 'Private: returns the slot holders b
 -- start next.
 --
 -- Locks:  tries the job's row. If that succeeds, the lock is held until the transaction ends.
--- Raises: nothing.
 create or replace function _first_job_is_locked(
   queue_id bigint,
   key text,
@@ -13054,8 +12643,6 @@ comment on function _first_job_is_locked is 'Private: returns whether another tr
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
 -- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers use this to decide how many jobs to unpark. It can be negative.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
@@ -13129,8 +12716,6 @@ comment on function _free_slots is 'Private: returns the number of a group''s sl
 
 -- _group_is_blocked: returns whether a new job of a group would wait behind parked ones.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Producers call this to choose the payload of a notification. Under SERIALIZABLE it
 --         returns null, because a read could make concurrent producers fail to serialize.
 create or replace function _group_is_blocked(queue_id bigint, key text)
@@ -13154,9 +12739,6 @@ $$;
 comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
 
 -- _group_is_due: returns whether the first unparked or queued job of a group is due in a lane.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_is_due(
   queue_id bigint,
   key text,
@@ -13196,7 +12778,6 @@ comment on function _group_is_due is 'Private: returns whether the first unparke
 -- _group_limits: returns one row with the limits that apply to a group, and their usage at `clock`.
 --
 -- Locks:  none. The usage is exact only in a statement that began under the group lock.
--- Raises: nothing.
 -- Notes:  A group whose allowance is 0 is *held*. Rows of group_throttle that stopped counting a
 --         minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.
@@ -13249,9 +12830,6 @@ comment on function _group_limits is 'Private: returns one row with the limits t
 
 -- _group_limits_lock_key: returns the key of a queue's parking lock. Claims share it while they
 -- park or postpone jobs of groups. A change that can lift a limit takes it exclusively.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_limits_lock_key(queue_id bigint)
 returns bigint
 language sql
@@ -13263,8 +12841,6 @@ comment on function _group_limits_lock_key is 'Private: returns the key of a que
 -- _group_lock_key: returns the key of the advisory lock under which a claim assigns a group's
 -- slots.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The lock is only ever tried. A collision just prevents concurrent claims of two groups.
 create or replace function _group_lock_key(queue_id bigint, group_key text)
 returns bigint
@@ -13276,8 +12852,6 @@ comment on function _group_lock_key is 'Private: returns the key of the advisory
 
 -- _has_parked_jobs: returns one row, which is true if jobs of a group are parked for a slot.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads backward, because the entries of finished jobs precede the others.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_parked_jobs(queue_id bigint, key text)
@@ -13297,8 +12871,6 @@ comment on function _has_parked_jobs is 'Private: returns one row, which is true
 -- _head_is_stalled: returns whether an unclaimed job of a group has been a lane's head for a
 -- second.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A runnable job would have been claimed by then, so this suggests a backlog to park.
 create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
 returns boolean
@@ -13337,7 +12909,6 @@ comment on function _head_is_stalled is 'Private: returns whether an unclaimed j
 --
 -- Locks:  as _try_share_limits; the job rows (SKIP LOCKED); as _register_job_lanes. The caller
 --         holds the group lock.
--- Raises: nothing.
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
 --         that removing it unparks the next. Idle consumers find its time in next_run_at.
@@ -13453,8 +13024,6 @@ comment on function _hold_group is 'Private: takes the due jobs of a paused or e
 -- _holder_lookahead: returns how many of a group's due slot holders a search for its next jobs
 -- reads, besides those that it may return.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A group with unlimited slots can have any number of holders.
 create or replace function _holder_lookahead()
 returns integer
@@ -13466,8 +13035,6 @@ comment on function _holder_lookahead is 'Private: returns how many of a group''
 
 -- _max_groups_per_scan: returns how many groups one scan of a queue may lock or select for parking.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each group lock takes an entry in the server's shared lock table.
 create or replace function _max_groups_per_scan()
 returns integer
@@ -13480,7 +13047,6 @@ comment on function _max_groups_per_scan is 'Private: returns how many groups on
 -- _move_group_cursor: records the last group that round robin visited in a lane.
 --
 -- Locks:  the rows of group_cursor that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Every 64th step deletes the lane's earlier rows and those of the queue's removed lanes.
 create or replace function _move_group_cursor(lane bigint, new_step bigint, key text)
 returns void
@@ -13517,7 +13083,6 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
 --         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
 --         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
--- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
@@ -13677,7 +13242,6 @@ comment on function _park_blocked_groups is 'Private: parks the due jobs of grou
 -- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
 --
 -- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
--- Raises: nothing.
 -- Notes:  Parks the first n queued jobs, the first n unparked ones, and the slot holders in excess.
 --         The caller must ensure that something will unpark them (_park_blocked_groups).
 create or replace function _park_group_jobs(
@@ -13744,7 +13308,6 @@ comment on function _park_group_jobs is 'Private: parks the due jobs of one grou
 -- other than those in `excluded`, and moves the lane's cursor past them.
 --
 -- Locks:  tries the group locks, held until the transaction ends; as _move_group_cursor.
--- Raises: nothing.
 -- Notes:  A round visits the keys in descending order, so ever higher new keys cannot prolong it.
 --         Concurrent claims start at the same cursor and skip each other's locked groups.
 --         The search ends after one round or max_skipped groups. The next claim continues it.
@@ -13828,8 +13391,6 @@ comment on function _rotate_groups is 'Private: locks and returns the next n run
 
 -- _slot_holders: returns the ids of the jobs that hold a slot of a group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the tail in each call, because a holder may be in a lane that was just added.
 create or replace function _slot_holders(queue_id bigint, key text, clock timestamptz)
 returns bigint[]
@@ -13857,9 +13418,6 @@ $$;
 comment on function _slot_holders is 'Private: returns the ids of the jobs that hold a slot of a group.';
 
 -- _slot_item: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _slot_item(queue_id bigint, group_key text)
 returns loose_end
 language sql
@@ -13871,8 +13429,6 @@ comment on function _slot_item is 'Private: returns a cleanup item for one free 
 -- _starts_with_blocked_groups: returns whether a queue has 1,000 due jobs, and most of the first
 -- 1,000 belong to groups without a free slot.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result is an estimate from the 100 groups with the most jobs among them. A shorter
 --         backlog is passed by one claim.
 create or replace function _starts_with_blocked_groups(target queue)
@@ -13930,7 +13486,6 @@ comment on function _starts_with_blocked_groups is 'Private: returns whether a q
 -- _suspend_job: suspends a job. Returns false if it is running, suspended or gone.
 --
 -- Locks:  the job's row; as _unpark_group_jobs.
--- Raises: nothing.
 create or replace function _suspend_job(job_id bigint)
 returns boolean
 language plpgsql
@@ -13966,7 +13521,6 @@ comment on function _suspend_job is 'Private: suspends a job. Returns false if i
 -- _unpark_group_jobs: unparks the next jobs of the groups named in items and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  Unparking too early is harmless, because claims enforce the order.
 --         A call unparks about 1,000 jobs at most, or one for each item. Maintenance continues.
 create or replace function _unpark_group_jobs(items loose_end[])
@@ -14072,7 +13626,6 @@ comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the
 -- without that slot, and returns whether it did. The job joins its group again when it is due.
 --
 -- Locks:  the job's row (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The children need the slot if one of them, or a job that they wait for at any depth, is
 --         in the group. The wait may be for a signal from that job, and would then never end.
 --         A search that reaches its limit also frees the slot.
@@ -14131,7 +13684,6 @@ comment on function _yield_slot_to_children is 'Private: frees the group slot of
 -- _rotate_groups.
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
--- Raises: nothing.
 -- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
 --         backward, so that they meet a group's live jobs before the entries of its finished jobs.
 --         The planner inlines this function, so the caller's settings apply.
@@ -14239,7 +13791,6 @@ comment on function _groups_below is 'Private: returns the next n groups with ke
 -- Returns false if another transaction may be lifting them.
 --
 -- Locks:  tries the queue's parking lock, shared.
--- Raises: nothing.
 -- Notes:  The caller reads the limits in a later statement. If the result is false, it records each
 --         group whose jobs it parks or postpones in passed_over, because the change cannot see
 --         those jobs.
@@ -14255,7 +13806,6 @@ comment on function _try_share_limits is 'Private: keeps the limits of a queue f
 -- length, counted from the Unix epoch plus `shift`.
 --
 -- Locks:  the key's row, which the caller already holds.
--- Raises: nothing.
 -- Notes:  A window that an earlier job opened is unchanged.
 create or replace function _align_window(job_id bigint, length interval, shift interval)
 returns void
@@ -14288,7 +13838,6 @@ comment on function _align_window is 'Private: ends the dedup window that a job 
 -- _assign_external_id: records the job of an external id that the caller has reserved.
 --
 -- Locks:  the id's row, which the caller already holds.
--- Raises: nothing.
 create or replace function _assign_external_id(queue_id bigint, external_id text, job_id bigint)
 returns void
 language plpgsql
@@ -14312,7 +13861,6 @@ comment on function _assign_external_id is 'Private: records the job of an exter
 -- _assign_key: records the job that holds a dedup key, and opens its window at `since`.
 --
 -- Locks:  the key's row.
--- Raises: nothing.
 -- Notes:  An open window is kept, because it began with the job that this one replaces.
 create or replace function _assign_key(
   queue_id bigint,
@@ -14350,7 +13898,6 @@ comment on function _assign_key is 'Private: records the job that holds a dedup 
 -- _assign_keys: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.
 --
 -- Locks:  the rows of the jobs and keys, which the caller already holds.
--- Raises: nothing.
 -- Notes:  job_ids lists the new jobs in ascending order, and indexes their positions in the batch.
 --         keys and holders have one element for every item; a null holder means that the key was
 --         free.
@@ -14407,7 +13954,6 @@ comment on function _assign_keys is 'Private: assigns dedup keys to newly insert
 -- opens the request's window if it has one.
 --
 -- Locks:  the key's row, which the caller already holds.
--- Raises: nothing.
 create or replace function _assign_request_key(
   queue_id bigint,
   r job_request,
@@ -14433,8 +13979,6 @@ comment on function _assign_request_key is 'Private: gives a reserved dedup key 
 
 -- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  old_run_at is null if the job is new or changes lanes. After the deadline a due job keeps
 --         old_run_at, so that further calls do not keep moving it to the end of a backlog.
 create or replace function _debounce_run_at(
@@ -14453,8 +13997,6 @@ comment on function _debounce_run_at is 'Private: returns the end of the quiet p
 
 -- _dedup_window: returns the length of the window that a job opens for its key, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  With debounce, dedup_for is the quiet period before the job runs.
 create or replace function _dedup_window(dedup_mode text, dedup_for interval)
 returns interval
@@ -14469,7 +14011,6 @@ comment on function _dedup_window is 'Private: returns the length of the window 
 --
 -- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
 --         Its row of retry_state, for which it can wait for a sweep.
--- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
 language plpgsql
@@ -14505,8 +14046,6 @@ comment on function _delete_for_replace is 'Private: deletes and returns a job t
 
 -- _external_id_holder: returns the live, dead or done job that an external id names, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is stable, so it cannot miss a job that moves between tables.
 --         An id can be assigned through a dedup key to a job that has gone to a dead-letter queue,
 --         or goes there before the producer commits. No row then names the job's successor.
@@ -14539,9 +14078,6 @@ $$;
 comment on function _external_id_holder is 'Private: returns the live, dead or done job that an external id names, or null.';
 
 -- _forward_external_ids: makes the external ids of a deleted job name the job that succeeds it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _forward_external_ids(old_id bigint, new_id bigint)
 returns void
 language plpgsql
@@ -14566,7 +14102,6 @@ comment on function _forward_external_ids is 'Private: makes the external ids of
 -- _inherit_delay: gives a replacement without a run time the delay of the slot holder it replaced.
 --
 -- Locks:  the job's row, which the caller has inserted.
--- Raises: nothing.
 -- Notes:  A slot holder has a due time apart from the position that _replace_job has copied. In the
 --         same group, the replacement also keeps the slot, so that no later job starts first.
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
@@ -14594,9 +14129,6 @@ comment on function _inherit_delay is 'Private: gives a replacement without a ru
 
 -- _is_key_held: returns whether _resolve_key would find a job that holds a dedup key, for a caller
 -- that neither replaces it nor has a window. Returns false for a null key.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_key_held(queue_id bigint, key text)
 returns boolean
 language plpgsql
@@ -14619,9 +14151,6 @@ $$;
 comment on function _is_key_held is 'Private: returns whether _resolve_key would find a job that holds a dedup key, for a caller that neither replaces it nor has a window. Returns false for a null key.';
 
 -- _jobs_with_external_id: returns the jobs of all queues that an external id names or has named.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_with_external_id(external_id text)
 returns bigint[]
 language plpgsql
@@ -14647,8 +14176,6 @@ comment on function _jobs_with_external_id is 'Private: returns the jobs of all 
 -- _keep_key_until: returns sweep_at for a key without a window that job_id takes. It is null unless
 -- the row is to outlive the job; see table dedup.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  One job in 101 keeps its dedup row for reuse, and later jobs with that key keep it too. A
 --         frequently used key therefore soon has such a row, and few other keys have one. A
 --         producer above READ COMMITTED keeps no row, because it cannot reuse a row that was
@@ -14667,9 +14194,6 @@ comment on function _keep_key_until is 'Private: returns sweep_at for a key with
 
 -- _keeps_position: returns whether a replacement keeps the position of the job that it replaces. It
 -- does unless it sets a run time or another priority, or that job has expired.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _keeps_position(replaced job, r job_request, clock timestamptz)
 returns boolean
 language sql
@@ -14682,9 +14206,6 @@ return r.dedup_mode = 'replace'
 comment on function _keeps_position is 'Private: returns whether a replacement keeps the position of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
 
 -- _key_holders: returns the jobs that hold a dedup key in these queues, or in all if none is given.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _key_holders(key text, queue_ids bigint[])
 returns bigint[]
 language plpgsql
@@ -14709,8 +14230,6 @@ comment on function _key_holders is 'Private: returns the jobs that hold a dedup
 
 -- _key_row: returns the row of a dedup key, if there is one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The two bounds with `order by` force a backward scan, which usually finds the newest row
 --         version first. `touched` is false if no later transaction has locked or changed it.
 --         Call it in FROM, where the planner inlines it, as with _watermark.
@@ -14732,8 +14251,6 @@ comment on function _key_row is 'Private: returns the row of a dedup key, if the
 
 -- _last_replacement: describes the transaction's last row of replacement for a key, if any.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  timing is null if the job has changed since, for example by a claim.
 create or replace function _last_replacement(
   queue_id bigint,
@@ -14771,7 +14288,6 @@ comment on function _last_replacement is 'Private: describes the transaction''s 
 -- predecessor to that predecessor, so that later requests still wait for it.
 --
 -- Locks:  the key's row (SKIP LOCKED, as in _release_keys).
--- Raises: nothing.
 -- Notes:  An open window stays with its job, unless that job was cancelled (undone).
 create or replace function _pass_to_predecessor(
   item loose_end,
@@ -14813,8 +14329,6 @@ comment on function _pass_to_predecessor is 'Private: passes the dedup key, or t
 
 -- _predecessor_of: returns the live job with the same dedup key for which a job waits, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The link is an ordinary one if the producer has named that job in depends_on.
 create or replace function _predecessor_of(job_id bigint, queue_id bigint, key text)
 returns bigint
@@ -14843,8 +14357,6 @@ comment on function _predecessor_of is 'Private: returns the live job with the s
 
 -- _record_replacement: records that a trigger has just replaced a job; see table replacement.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Records nothing in a replica session, where the trigger of that table does not fire.
 create or replace function _record_replacement(job_id bigint, calls bigint, timing text)
 returns void
@@ -14870,7 +14382,6 @@ comment on function _record_replacement is 'Private: records that a trigger has 
 --
 -- Locks:  rows of dedup. Skips a row that a producer has locked: that producer is transferring the
 --         key or has found its window open.
--- Raises: nothing.
 -- Notes:  An open window outlives a job that is done or dead, but not one that was cancelled or
 --         purged (undone). A row that _keep_key_until has marked stays for the next job.
 --         Cancelling a job also discards its deferred replacement.
@@ -14924,8 +14435,6 @@ comment on function _release_keys is 'Private: releases the dedup keys of delete
 -- _replacement_timing: describes how a replacement chooses its run time and retention, or returns
 -- null if the call cannot be deferred; see table replacement.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A call can inherit these values from the previous one, so it supersedes only a call with
 --         the same timing.
 create or replace function _replacement_timing(r job_request, keep_done interval)
@@ -14958,9 +14467,6 @@ $$;
 comment on function _replacement_timing is 'Private: describes how a replacement chooses its run time and retention, or returns null if the call cannot be deferred; see table replacement.';
 
 -- _replaces: returns whether a job with this dedup_mode replaces the job that holds its key.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _replaces(dedup_mode text)
 returns boolean
 language sql
@@ -15080,7 +14586,6 @@ comment on function _reserve_keys is 'Private: reserves the dedup keys of a batc
 -- returns the job. If it was waiting, it is due now instead of at the deadline of the wait.
 --
 -- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
--- Raises: nothing.
 -- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
 create or replace function _reset_steps(replaced job)
 returns job
@@ -15184,7 +14689,6 @@ comment on function _resolve_key is 'Private: decides whether a job with a dedup
 -- and returns whether more may be due.
 --
 -- Locks:  the first row of each id (SKIP LOCKED), then the other rows that it deletes.
--- Raises: nothing.
 create or replace function _sweep_external_ids(n integer)
 returns boolean
 language plpgsql
@@ -15227,7 +14731,6 @@ comment on function _sweep_external_ids is 'Private: checks up to n external ids
 -- deletes each key, unless its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
--- Raises: nothing.
 -- Notes:  A producer can commit a key whose sweep_at the watermark has already passed. Sweeps miss
 --         that key, but _release_keys deletes it when its job ends.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
@@ -15374,7 +14877,6 @@ comment on function _take_new_external_id is 'Private: assigns an external id th
 --
 -- Locks:  the key's row. Other producers of the key wait; the running job does not, because
 --         _release_keys skips the row.
--- Raises: nothing.
 -- Notes:  A window admits one job, so the key stays with that job once it runs.
 create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
 returns boolean
@@ -15406,9 +14908,6 @@ $$;
 comment on function _transfer_key is 'Private: takes a dedup key from a live job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
 
 -- _was_claimed: returns whether a job is running or has started.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _was_claimed(job_id bigint)
 returns boolean
 language plpgsql
@@ -15427,9 +14926,6 @@ $$;
 comment on function _was_claimed is 'Private: returns whether a job is running or has started.';
 
 -- _window_has_ended: returns whether a dedup key has had a window that is no longer open.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _window_has_ended(queue_id bigint, key text)
 returns boolean
 language plpgsql
@@ -15450,8 +14946,6 @@ comment on function _window_has_ended is 'Private: returns whether a dedup key h
 -- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
 -- of a cancelled job. Returns null for any other job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The job's work is not done, so its history must not make a producer drop new work. Only a
 --         job that on_dead has cancelled can keep its ids:
 --         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
@@ -15512,9 +15006,6 @@ $$;
 comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a cancelled job. Returns null for any other job.';
 
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_run_limit(queue_id bigint)
 returns interval
 language plpgsql
@@ -15539,7 +15030,6 @@ comment on function _queue_run_limit is 'Private: returns the max_run_time of a 
 -- returns null if the job has no max_run_time.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 create or replace function _record_deadline(
   job_id bigint,
   old_token bigint,
@@ -15579,7 +15069,6 @@ comment on function _record_deadline is 'Private: records and returns the deadli
 -- whose job is no longer stored, and returns whether more may be due.
 --
 -- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
--- Raises: nothing.
 -- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean
@@ -15685,7 +15174,6 @@ comment on function _add_dependencies is 'Private: makes newly inserted jobs wai
 -- _add_ended_children: gives new jobs the outcomes of children that ended in another system.
 --
 -- Locks:  the jobs' rows, which the caller already holds.
--- Raises: nothing.
 -- Notes:  Each child gets an unused job id, so it resembles a child that left no history.
 create or replace function _add_ended_children(ids bigint[], children jsonb)
 returns void
@@ -15769,9 +15257,6 @@ comment on function _attach_children is 'Private: makes newly inserted jobs the 
 
 -- _cancelled_dependents: returns up to n jobs that on_dead has cancelled while they waited for the
 -- given ones, directly or through each other. The nearest come first.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cancelled_dependents(ids bigint[], n integer default null)
 returns bigint[]
 language plpgsql
@@ -15810,9 +15295,6 @@ comment on function _cancelled_dependents is 'Private: returns up to n jobs that
 
 -- _cancelled_for: returns the jobs that on_dead has cancelled while they waited directly for one of
 -- the given jobs, in id order.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cancelled_for(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -15850,8 +15332,6 @@ comment on function _cancelled_for is 'Private: returns the jobs that on_dead ha
 -- _cause_has_returned: returns whether a child or dependency of a job that on_dead has cancelled
 -- was redriven or restored since.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  All of them had ended at the cancellation. One that has returned is therefore live, or
 --         has already been acked, which shows only once no failed one is left.
 create or replace function _cause_has_returned(job_id bigint)
@@ -15879,8 +15359,6 @@ comment on function _cause_has_returned is 'Private: returns whether a child or 
 -- _cause_kept_until: returns until when the failures that cancel a job can be undone by a redrive,
 -- or null if none of them can.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The retention of a dead job or dead letter can change, so the result is _until_cause_ends
 --         while one is stored. _review_cancelled_job calculates it again once they are deleted.
 create or replace function _cause_kept_until(job_id bigint)
@@ -15920,9 +15398,6 @@ comment on function _cause_kept_until is 'Private: returns until when the failur
 
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
 language plpgsql
@@ -15945,7 +15420,6 @@ comment on function _defer_link_flag is 'Private: schedules _flag_linked for a j
 -- _defer_reviews: makes the maintenance of their queues call _review_cancelled_job for these jobs.
 --
 -- Locks:  as _notify_if_idle.
--- Raises: nothing.
 create or replace function _defer_reviews(ids bigint[])
 returns void
 language plpgsql
@@ -15978,7 +15452,6 @@ comment on function _defer_reviews is 'Private: makes the maintenance of their q
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
--- Raises: nothing.
 -- Notes:  For a dead letter, it also deletes the links of the job that died. No redrive can then
 --         restore the jobs that this death has cancelled, so maintenance reviews them.
 create or replace function _delete_links(ids bigint[])
@@ -16008,9 +15481,6 @@ $$;
 comment on function _delete_links is 'Private: deletes the links from permanently ended jobs to their children and dependencies.';
 
 -- _failed_dependency: returns a dead or cancelled job that prevents this job from running, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failed_dependency(job_id bigint, on_dead text)
 returns bigint
 language plpgsql
@@ -16037,8 +15507,6 @@ comment on function _failed_dependency is 'Private: returns a dead or cancelled 
 
 -- _failure_of: describes how a child or dependency of a job has failed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If _cancel_dependent cancelled it, its link already describes the job that failed first.
 create or replace function _failure_of(job_id bigint, failed_id bigint)
 returns text
@@ -16178,8 +15646,6 @@ comment on function _flag_links_on_replica is 'Private: does the work of the tri
 
 -- _has_outlasted_children: returns whether a job has children, and all of them have ended.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A parent that a wait woke early has children = 0. A release or retry evaluates it again
 --         once this is true, so that its handler learns of the children.
 create or replace function _has_outlasted_children(job_id bigint)
@@ -16203,8 +15669,6 @@ comment on function _has_outlasted_children is 'Private: returns whether a job h
 
 -- _has_pending_link_flags: returns whether _pending_link_flags has any job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every ack makes this test, so it does not parse the list. While it is true, a job can
 --         have links although its `linked` flag is not set.
 create or replace function _has_pending_link_flags()
@@ -16217,8 +15681,6 @@ comment on function _has_pending_link_flags is 'Private: returns whether _pendin
 
 -- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Stable, so it uses the snapshot of the calling statement.
 create or replace function _has_unmet_deps(job_id bigint, on_dead text)
 returns boolean
@@ -16249,8 +15711,6 @@ comment on function _has_unmet_deps is 'Private: returns whether an unfinished o
 -- that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a
 -- job that _cancel_superseded has cancelled for its successor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _supersede marks only the job that had the id, and not its descendants.
 create or replace function _is_superseded(job_id bigint)
 returns boolean
@@ -16345,9 +15805,6 @@ $$;
 comment on function _link_dependencies is 'Private: makes newly inserted jobs wait for jobs that _require_live_jobs has returned.';
 
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _link_lock_key()
 returns bigint
 language sql
@@ -16436,8 +15893,6 @@ comment on function _link_new_jobs is 'Private: sets the parent, dependencies an
 
 -- _linked_children: returns the ids of a job's first n children after an id, in id order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
 --         If direction is -1, the order is descending.
 create or replace function _linked_children(
@@ -16475,9 +15930,6 @@ $$;
 comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
 -- _linked_parent: returns the id of the job that has a link to this child, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _linked_parent(child_id bigint)
 returns bigint
 language plpgsql
@@ -16499,7 +15951,6 @@ comment on function _linked_parent is 'Private: returns the id of the job that h
 -- is final.
 --
 -- Locks:  none. The caller has locked the job's row.
--- Raises: nothing.
 -- Notes:  As in _evaluate_dependencies, a job without a group then needs no turn.
 create or replace function _mark_evaluated(job_id bigint, n bigint)
 returns void
@@ -16523,7 +15974,6 @@ comment on function _mark_evaluated is 'Private: records that the run of a job h
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
 -- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  A prerequisite is a child or a dependency. It is locked and flagged before the job is
 --         parked on it, so that the transaction that ends it sees the parked job.
 create or replace function _park_dependents(ids bigint[])
@@ -16618,8 +16068,6 @@ comment on function _park_dependents is 'Private: parks those of the jobs that h
 
 -- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it.
 create or replace function _pending_link_flags()
 returns bigint[]
@@ -16632,8 +16080,6 @@ comment on function _pending_link_flags is 'Private: returns the jobs that this 
 -- _preview_dependents: returns the outcomes that the jobs which on_dead has cancelled would have if
 -- the given jobs returned. It lists one batch.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The outcome is null for a job that has another failed prerequisite.
 create or replace function _preview_dependents(returned bigint[])
 returns table (job_id bigint, outcome text)
@@ -16676,7 +16122,6 @@ comment on function _preview_dependents is 'Private: returns the outcomes that t
 -- ids must ascend; results and errors parallel ids.
 --
 -- Locks:  the link rows; as _unpark_dependents. For failures, briefly tries _link_lock_key.
--- Raises: nothing.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -16749,7 +16194,6 @@ comment on function _record_link_outcome is 'Private: records the outcome of end
 -- their children.
 --
 -- Locks:  as _register_producer, _unpark_group_jobs and _park_dependents.
--- Raises: nothing.
 -- Notes:  A parent frees its group slot, since its children may be in the same group. Waits that it
 --         leaves open no longer wake it.
 create or replace function _reinsert_parents(parents job[])
@@ -16795,7 +16239,6 @@ comment on function _reinsert_parents is 'Private: inserts running jobs that the
 -- for returning children in case it returns too. Returns false for any other parent.
 --
 -- Locks:  the links of the children, whose rows the caller has just inserted.
--- Raises: nothing.
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql
@@ -17022,8 +16465,6 @@ comment on function _restore_links is 'Private: reconnects redriven jobs to thei
 -- _restore_obstacle: returns why a cancelled job cannot return to its queue, as an outcome of
 -- change_jobs, or null. The dead jobs in `redriven` count as live.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It does not examine the dedup key.
 create or replace function _restore_obstacle(ended done_job, redriven bigint[])
 returns text
@@ -17051,9 +16492,6 @@ $$;
 comment on function _restore_obstacle is 'Private: returns why a cancelled job cannot return to its queue, as an outcome of change_jobs, or null. The dead jobs in `redriven` count as live.';
 
 -- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_deferred_link_flags(ids bigint[])
 returns text
 language sql
@@ -17064,8 +16502,6 @@ comment on function _set_deferred_link_flags is 'Private: sets the result of _pe
 
 -- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Jobs parked on a dependency come last, highest id first, because a transaction that ends
 --         a child locks its parent next. All other jobs are in ascending id order.
 create or replace function _subtree_ids(ids bigint[])
@@ -17161,9 +16597,6 @@ $$;
 comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has been restored or has left history.';
 
 -- _unpark_batch: the number of a job's dependents that one row of passed_over covers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unpark_batch()
 returns integer
 language sql
@@ -17175,7 +16608,6 @@ comment on function _unpark_batch is 'Private: the number of a job''s dependents
 -- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
 -- Locks:  as _unpark_waiting_jobs.
--- Raises: nothing.
 -- Notes:  It unparks one batch, plus one job for each given job, so that a large ack_many defers no
 --         parent. It reads the other dependents once, to defer them in their own queues.
 create or replace function _unpark_dependents(ended bigint[])
@@ -17209,7 +16641,6 @@ comment on function _unpark_dependents is 'Private: unparks the jobs that are pa
 --
 -- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
 --         _register_job_lanes.
--- Raises: nothing.
 -- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again.
 --         Locked jobs and those beyond n get one row of passed_over for each queue and batch. The
 --         row has the batch's first id, so that _unpark_deferred_dependents reads no other batch.
@@ -17282,9 +16713,6 @@ $$;
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
 -- _waits_for_job: returns whether a job is other_id, or cannot end before that job has ended.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _waits_for_job(job_id bigint, other_id bigint)
 returns boolean
 language plpgsql
@@ -17312,7 +16740,6 @@ comment on function _waits_for_job is 'Private: returns whether a job is other_i
 
 -- _warn_of_failed_dependency: warns a producer that the existing job which it gets will not run.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  Such a job still absorbs new work while another of its prerequisites can run. A pipeline
 --         that is started again passes depends_on, so other calls skip the check.
@@ -17344,7 +16771,6 @@ comment on function _warn_of_failed_dependency is 'Private: warns a producer tha
 -- _warn_of_repeated_work: warns if a superseded job has waited, directly or through other jobs, for
 -- one of the jobs that return to their queues.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  A dependency can serve other jobs too, and a dead letter needs no parent, so both return.
 --         The search reads the nearest 100 waiting jobs of each, and ends at the tenth finding.
@@ -17394,7 +16820,6 @@ comment on function _warn_of_repeated_work is 'Private: warns if a superseded jo
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
 --         _unpark_group_jobs. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  1. Count the attempts. Those in the same hundredth of the interval share a bucket, and
 --            count until the last of them stops counting. The buckets stay in ascending order if
 --            the clock is set back.
@@ -17493,9 +16918,6 @@ comment on function _count_and_hold_groups is 'Private: updates the locked group
 
 -- _group_limits_swept_until: returns where this session's last complete _sweep_group_limits ended,
 -- or null if there was none.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_limits_swept_until()
 returns timestamptz
 language sql
@@ -17507,8 +16929,6 @@ comment on function _group_limits_swept_until is 'Private: returns where this se
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply. `offset 0` keeps it
 --         from hashing a whole table when the caller examines many queues.
 create or replace function _has_group_limits(queue_id bigint)
@@ -17527,8 +16947,6 @@ comment on function _has_group_limits is 'Private: returns one row, which is tru
 
 -- _has_queued_jobs: returns whether a group has a due job that is neither parked nor a holder.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads backward, because the entries of parked jobs precede the others.
 create or replace function _has_queued_jobs(queue_id bigint, key text, clock timestamptz)
 returns boolean
@@ -17557,8 +16975,6 @@ comment on function _has_queued_jobs is 'Private: returns whether a group has a 
 
 -- _is_postponed: returns one row, which is true if _hold_group set the job's run_at.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _is_postponed(
   queue_id bigint,
@@ -17630,8 +17046,6 @@ comment on function _lock_limits is 'Private: takes the locks for a change of li
 -- _ready_in_lane: examines the first n due jobs of a lane that have no valid lease. It returns how
 -- many are ready and since when, and how many belong to a paused or exhausted group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The limits of each group are read once.
 create or replace function _ready_in_lane(
   target queue,
@@ -17681,7 +17095,6 @@ comment on function _ready_in_lane is 'Private: examines the first n due jobs of
 -- passed_over. Returns the number of jobs that it unparked.
 --
 -- Locks:  tests the queue's parking lock; as _wake_postponed_jobs and _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  An open change of limits may have missed the jobs of these groups. Until it ends, each
 --         group is therefore recorded again, and continues as far as the committed limits allow.
 --         A change that takes the lock after the test sees the jobs itself.
@@ -17723,9 +17136,6 @@ $$;
 comment on function _recheck_groups is 'Private: wakes and unparks the jobs of groups whose rows the caller has just deleted from passed_over. Returns the number of jobs that it unparked.';
 
 -- _record_group_limit_sweep: sets _group_limits_swept_until, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_group_limit_sweep(until timestamptz)
 returns text
 language sql
@@ -17737,7 +17147,6 @@ comment on function _record_group_limit_sweep is 'Private: sets _group_limits_sw
 
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _require_group_key(group_key text)
 returns void
@@ -17760,7 +17169,6 @@ comment on function _require_group_key is 'Private: rejects a null, empty or ove
 -- group_setting, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_group_limits(n integer)
 returns boolean
 language plpgsql
@@ -17818,7 +17226,6 @@ comment on function _sweep_group_limits is 'Private: deletes up to n outdated ro
 --
 -- Locks:  the queue's parking lock, exclusive, which callers normally hold already; as
 --         _wake_postponed_jobs and _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  Every claim that has parked jobs under the old limits has ended, or has recorded their
 --         group in passed_over. The next claim holds a group again if it is still paused or
 --         exhausted.
@@ -17858,7 +17265,6 @@ comment on function _wake_groups is 'Private: lets the postponed and parked jobs
 -- is null, it does so for all groups of the queue. Returns whether it found any.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  The group of a locked job is recorded in passed_over.
 create or replace function _wake_postponed_jobs(queue_id bigint, key text, after timestamptz)
 returns boolean
@@ -18130,8 +17536,6 @@ $comment$;
 
 -- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
 create or replace function _failure_hook(job_id bigint, redrives integer)
 returns jsonb
@@ -18156,8 +17560,6 @@ comment on function _failure_hook is 'Private: returns the option on_failure of 
 -- _missing_follow_up_queues: returns each queue that does not exist although the on_failure of a
 -- schedule or a live job names it, with one such schedule or job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index has the queue, so only the newest n rows of failure_hook are read.
 create or replace function _missing_follow_up_queues(n integer)
 returns table (queue text, named_by text)
@@ -18192,9 +17594,6 @@ comment on function _missing_follow_up_queues is 'Private: returns each queue th
 
 -- _record_follow_up: records the follow-up job of a death. A null follow_up_id means that it could
 -- not be enqueued.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_follow_up(
   job_id bigint,
   letter_id bigint,
@@ -18311,7 +17710,6 @@ comment on function _start_follow_up is 'Private: enqueues the job that the opti
 -- die, and returns whether more may be due.
 --
 -- Locks:  the rows of failure_hook (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_failure_hooks(n integer)
 returns boolean
 language plpgsql
@@ -18348,7 +17746,6 @@ comment on function _sweep_failure_hooks is 'Private: checks up to n rows of fai
 -- its dead letter is stored, and returns whether more may be due.
 --
 -- Locks:  the rows of follow_up (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_follow_ups(n integer)
 returns boolean
 language plpgsql
@@ -18383,9 +17780,6 @@ $$;
 comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
 
 -- _warn_of_follow_up_queue: warns if the on_failure of `named_by` names a missing queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _warn_of_follow_up_queue(queue text, named_by text)
 returns void
 language plpgsql
@@ -18409,7 +17803,6 @@ comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failur
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
 -- Locks:  the job rows and a failed link of each (SKIP LOCKED); as _cancel_dependent.
--- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
 --         continues when that job is redriven or when resume is called.
@@ -18464,7 +17857,6 @@ comment on function _apply_on_dead is 'Private: cancels or holds jobs with a fai
 -- _cancel_dependent: cancels a locked job because a child or dependency has failed.
 --
 -- Locks:  as _clean_up_jobs.
--- Raises: nothing.
 -- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
 --         undo its cause, and at least for its keep_done. Its links stay as long as its history.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
@@ -18505,7 +17897,6 @@ comment on function _cancel_dependent is 'Private: cancels a locked job because 
 -- job has no lease. It repeats this for the predecessor of each job that it cancels.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _cancel_superseded.
--- Raises: nothing.
 -- Notes:  An attempt that ends while the producer's transaction is open cannot see the successor.
 --         A job that is skipped runs once more, and its successor waits.
 create or replace function _cancel_if_queued(job_id bigint)
@@ -18539,7 +17930,6 @@ comment on function _cancel_if_queued is 'Private: applies _cancel_superseded to
 --
 -- Locks:  as _finish_jobs. The caller has locked the jobs. It waits for a transaction that has sent
 --         a successor a signal with the same name as one that is passed on.
--- Raises: nothing.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         The result is as if the request had come a moment later and had replaced the job.
 --         A job stays if its cancellation would fail a parent or a dependent, or would leave the
@@ -18627,7 +18017,6 @@ comment on function _cancel_superseded is 'Private: cancels those of the jobs th
 --
 -- Locks:  as _delete_links, _record_link_outcome, _pass_to_predecessor and
 --         _release_keys_and_slots.
--- Raises: nothing.
 -- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
 --         that the DELETE waited for. outcome is acked, dead or cancelled. results and errors
 --         parallel ids, which must ascend. items come from _cleanup_item.
@@ -18678,7 +18067,6 @@ comment on function _clean_up_jobs is 'Private: updates the links, dedup keys an
 -- _count_deaths: adds to the number of jobs that have died in a queue.
 --
 -- Locks:  the queue's rows of death_count (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Above READ COMMITTED, locking a row that another transaction has changed is an error.
 --         Such a transaction therefore updates only its own row, and may fail to absorb others.
 create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
@@ -18727,9 +18115,6 @@ $$;
 comment on function _count_deaths is 'Private: adds to the number of jobs that have died in a queue.';
 
 -- _count_deferred_unparks: counts a queue's rows of passed_over, up to `bound`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_deferred_unparks(queue_id bigint, bound bigint)
 returns bigint
 language plpgsql
@@ -18832,7 +18217,6 @@ comment on function _dead_letter_jobs is 'Private: moves jobs to dead_job or to 
 -- It deletes up to n rows of each table, or all if n is null.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  drop_queue deletes subscriptions and dedup keys itself, before it locks jobs.
 create or replace function _delete_queue_rows(queue_id bigint, n integer)
 returns void
@@ -18899,7 +18283,6 @@ comment on function _delete_queue_rows is 'Private: deletes the rows that belong
 -- _delete_side_rows: deletes the side rows of jobs that are no longer stored in any table.
 --
 -- Locks:  those rows (SKIP LOCKED), and of an error history only the first row.
--- Raises: nothing.
 -- Notes:  _sweep_side_rows later deletes the rows that this skips. It also deletes external ids,
 --         which precede jobs in the lock order and are free once their job is gone.
 create or replace function _delete_side_rows(ids bigint[])
@@ -18947,7 +18330,6 @@ comment on function _delete_side_rows is 'Private: deletes the side rows of jobs
 -- _finish_jobs: cleans up after acked or cancelled jobs and writes their history.
 --
 -- Locks:  as _requeue_parents and _clean_up_jobs.
--- Raises: nothing.
 -- Notes:  `ended` holds rows that the caller has deleted, so no job is locked twice. results
 --         parallels ids, which must ascend.
 create or replace function _finish_jobs(
@@ -19035,7 +18417,6 @@ comment on function _finish_jobs is 'Private: cleans up after acked or cancelled
 -- is its dead letter or, with `replay`, the replay of a dead letter.
 --
 -- Locks:  as _forward_steps. Other rows are copied, because moving them could wait for a sweep.
--- Raises: nothing.
 -- Notes:  Options are not copied; they are part of a dead letter's payload.
 create or replace function _forward_side_rows(old_id bigint, new_id bigint, replay boolean)
 returns void
@@ -19170,7 +18551,6 @@ comment on function _insert_restored_job is 'Private: makes a live job from a hi
 -- children, dependencies or dependents. old_ids parallels letter_ids.
 --
 -- Locks:  the dead letters, which the caller has just inserted.
--- Raises: nothing.
 -- Notes:  Call it after _record_link_outcome, whose tombstone stands for uncommitted dependents.
 create or replace function _keep_links_for_replay(letter_ids bigint[], old_ids bigint[])
 returns void
@@ -19200,7 +18580,6 @@ comment on function _keep_links_for_replay is 'Private: links new dead letters t
 
 -- _letter_payload: returns the payload of the dead letter of a job.
 --
--- Locks:  none.
 -- Raises: 54000 or 54001 if the payload and headers do not fit. jsonb is limited to 256 MB, and
 --         building a value needs more stack than parsing it.
 -- Notes:  restore_data has the settings that applied to the job, including those of its queue,
@@ -19429,7 +18808,6 @@ comment on function _move_to_dead is 'Private: replaces jobs with dead letters o
 -- left history early.
 --
 -- Locks:  the new rows of discarded_job.
--- Raises: nothing.
 -- Notes:  Call it after _delete_side_rows.
 create or replace function _record_discarded_jobs(ids bigint[])
 returns void
@@ -19450,7 +18828,6 @@ comment on function _record_discarded_jobs is 'Private: makes the next sweep del
 -- the idle consumers of queues with max_running.
 --
 -- Locks:  as _release_keys, _unpark_group_jobs and _notify_if_idle.
--- Raises: nothing.
 -- Notes:  `undone` means that the jobs were cancelled, which also ends their dedup windows.
 create or replace function _release_keys_and_slots(items loose_end[], undone boolean default false)
 returns void
@@ -19529,7 +18906,6 @@ comment on function _restore_cancelled_job is 'Private: moves a cancelled job fr
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
 --         _recheck_groups.
--- Raises: nothing.
 -- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
 returns bigint
@@ -19570,7 +18946,6 @@ comment on function _retry_unparks is 'Private: retries up to n unparks of depen
 --
 -- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
 --         _restore_cancelled_job and _delete_side_rows.
--- Raises: nothing.
 -- Notes:  Returns `restored`, `locked`, the obstacle to a restore, `unchanged`, or `shortened` for
 --         a retention. Returns null if the job is not cancelled any more.
 create or replace function _review_cancelled_job(job_id bigint)
@@ -19659,7 +19034,6 @@ comment on function _review_cancelled_job is 'Private: restores a job that on_de
 -- cancelled because of a job that it has changed. It makes up to n calls, and defers the others.
 --
 -- Locks:  as _review_cancelled_job and _defer_reviews.
--- Raises: nothing.
 -- Notes:  A job with several prerequisites can have several rows. Locked jobs are deferred too.
 create or replace function _review_cancelled_jobs(ids bigint[], n integer)
 returns table (job_id bigint, outcome text)
@@ -19696,7 +19070,6 @@ comment on function _review_cancelled_jobs is 'Private: calls _review_cancelled_
 -- the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.
 --
 -- Locks:  as _review_cancelled_jobs.
--- Raises: nothing.
 -- Notes:  It handles one batch, plus one job for each given job. Maintenance handles the others.
 create or replace function _review_dependents(ids bigint[])
 returns table (job_id bigint, outcome text)
@@ -19716,7 +19089,6 @@ comment on function _review_dependents is 'Private: restores or deletes the jobs
 -- allows, beginning at first_id, and defers the others. Returns the number of links read.
 --
 -- Locks:  as _review_within_budget.
--- Raises: nothing.
 -- Notes:  One row of passed_over covers all the others. It has the negated id of the first.
 create or replace function _review_next_dependents(queue_id bigint, job_id bigint, first_id bigint)
 returns integer
@@ -19751,7 +19123,6 @@ comment on function _review_next_dependents is 'Private: reviews as many depende
 -- _review_within_budget: calls _review_cancelled_jobs for maintenance.
 --
 -- Locks:  as _review_cancelled_jobs.
--- Raises: nothing.
 -- Notes:  A restore can wait for the producer that holds a dedup key. Maintenance must not, so it
 --         then defers all the jobs.
 create or replace function _review_within_budget(ids bigint[])
@@ -19776,8 +19147,6 @@ comment on function _review_within_budget is 'Private: calls _review_cancelled_j
 
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  origin is the queue in which the job died, or null if the job is not a dead letter. exact
 --         is false in every row if the scan reached the bound.
 create or replace function _scan_dead_letters(queue_id bigint, bound integer)
@@ -19821,7 +19190,6 @@ comment on function _scan_dead_letters is 'Private: reads up to `bound` live job
 --
 -- Locks:  the rows of discarded_job and the first rows of external ids (SKIP LOCKED); as
 --         _delete_side_rows.
--- Raises: nothing.
 create or replace function _sweep_discarded_jobs(n integer)
 returns boolean
 language plpgsql
@@ -19867,7 +19235,6 @@ comment on function _sweep_discarded_jobs is 'Private: deletes the remaining sid
 -- stored, and returns whether more may be due.
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
 -- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
 create or replace function _sweep_side_rows(n integer)
 returns boolean
@@ -19922,9 +19289,6 @@ comment on function _take_death_counts is 'Private: deletes a queue''s unlocked 
 
 -- _undo_wait_times: returns cancelled jobs for the history. A future run time that a wait has set
 -- is replaced with the start of that wait.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _undo_wait_times(ended job[], clock timestamptz)
 returns job[]
 language plpgsql
@@ -19958,7 +19322,6 @@ comment on function _undo_wait_times is 'Private: returns cancelled jobs for the
 -- ended job, and returns their number.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs and _review_within_budget.
--- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
 --         an import, or one stored before release 0003, has no first id and covers all dependents.
 --         So does a row of _defer_reviews, which names a cancelled job. A row with a negative
@@ -20063,7 +19426,6 @@ comment on function _add_job is 'Private: runs the stages of enqueue that write,
 -- _apply_item: validates an element of the option `items`, and returns the request with the values
 -- that the element overrides.
 --
--- Locks:  none.
 -- Raises: 22023, JQ001, JQ005.
 create or replace function _apply_item(r job_request, item jsonb)
 returns job_request
@@ -20142,7 +19504,6 @@ comment on function _apply_job_replacement is 'Private: makes the transaction''s
 
 -- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
 --
--- Locks:  none.
 -- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
 -- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
 --         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
@@ -20272,7 +19633,6 @@ comment on function _await_predecessor is 'Private: parks a newly inserted job o
 -- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
 -- arguments, and `items` is the option of that name or null.
 --
--- Locks:  none.
 -- Raises: 22023, JQ005 for an invalid item; DETAIL names it.
 -- Notes:  A job without a dedup key ignores the dedup options of the batch.
 create or replace function _batch_requests(
@@ -20374,7 +19734,6 @@ comment on function _call_enqueue is 'Private: calls enqueue with the fields of 
 -- _complete_request: runs the stages of enqueue that check and resolve a request, and returns it.
 -- The caller has applied _apply_job_options.
 --
--- Locks:  none.
 -- Raises: as _check_job and _resolve_request.
 create or replace function _complete_request(target queue, request job_request)
 returns job_request
@@ -20732,8 +20091,6 @@ comment on function _insert_plain_batch is 'Private: does the same as _insert_ne
 -- _is_held_back: returns whether a new job must wait for the end of its queue's pause, or behind
 -- parked jobs of its group. It returns null if _group_is_blocked does.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner cannot inline _is_paused, so a queue without a pause does not call it.
 create or replace function _is_held_back(target queue, group_key text)
 returns boolean
@@ -20747,8 +20104,6 @@ comment on function _is_held_back is 'Private: returns whether a new job must wa
 -- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
 -- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If keep_done is null, that of the request applies.
 create or replace function _kept_by_replacement(
   replaced job,
@@ -20878,7 +20233,6 @@ comment on function _link_request is 'Private: gives new jobs the parent, depend
 -- named it in depends_on.
 --
 -- Locks:  the predecessor's row FOR KEY SHARE.
--- Raises: nothing.
 -- Notes:  A job that fails is locked before its ordinary links. The replacement deletes such a link
 --         and its commit locks the predecessor, which would be the opposite order.
 create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)
@@ -20997,7 +20351,6 @@ comment on function _obtain_external_id is 'Private: reserves an external id and
 
 -- _outbox_request: returns the request that the arguments of enqueue_outbox describe.
 --
--- Locks:  none.
 -- Raises: 22023 for a link or a value of the wrong type.
 create or replace function _outbox_request(payload jsonb, headers jsonb, options jsonb)
 returns job_request
@@ -21139,9 +20492,6 @@ $$;
 comment on function _replace_job is 'Private: stores a request in place of the job that _resolve_key has deleted, and returns the job''s id, which stays the same.';
 
 -- _request_may_wait: returns whether the job of a request is suspended or depends on other jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _request_may_wait(r job_request)
 returns boolean
 language sql
@@ -21201,7 +20551,6 @@ comment on function _reserve_outbox_keys is 'Private: reserves the external ids 
 -- _resolve_request: checks the settings, keys and links of a request. Returns it with the retry
 -- settings that retry_for chooses, and with the keys of the queue's policy.
 --
--- Locks:  none.
 -- Raises: as _checked_request, _apply_retry_for and _apply_policy.
 -- Notes:  The caller has applied _apply_job_options.
 create or replace function _resolve_request(target queue, r job_request)
@@ -21242,7 +20591,6 @@ comment on function _resolve_request is 'Private: checks the settings, keys and 
 
 -- _run_time: returns when a job that is enqueued at `clock` becomes due.
 --
--- Locks:  none.
 -- Raises: nothing; delay has passed _check_duration.
 create or replace function _run_time(clock timestamptz, delay interval, run_at timestamptz)
 returns timestamptz
@@ -21408,7 +20756,6 @@ comment on function _take_job_keys is 'Private: takes the external id and the de
 -- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
 -- error messages.
 --
--- Locks:  none.
 -- Raises: 22023 if the tree has more than max_jobs nodes.
 -- Notes:  Descends one level past max_depth, so that _check_node can reject that level.
 create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
@@ -22241,7 +21588,6 @@ $comment$;
 -- _ack_in_slices: calls ack_many for each slice of a large batch.
 --
 -- Locks:  as _lock_batch, then as ack_many.
--- Raises: nothing.
 create or replace function _ack_in_slices(job_ids bigint[], tokens bigint[], results jsonb[])
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
@@ -22268,7 +21614,6 @@ comment on function _ack_in_slices is 'Private: calls ack_many for each slice of
 -- outcomes of the whole batch.
 --
 -- Locks:  as ack.
--- Raises: nothing.
 -- Notes:  The first three arguments are those of ack_many, and the next two those of its DELETE.
 create or replace function _ack_remaining(
   job_ids bigint[],
@@ -22312,7 +21657,6 @@ comment on function _ack_remaining is 'Private: acks the items that the DELETE o
 
 -- _backoff: returns the retry delay after a failed attempt.
 --
--- Locks:  none.
 -- Raises: nothing; the result saturates instead of overflowing.
 -- Notes:  The delay is constant (fixed), delay * attempt (linear) or delay * factor ^ (attempt - 1)
 --         (exponential). The comparison with the cap uses logarithms because power() can overflow.
@@ -22357,7 +21701,6 @@ comment on function _backoff is 'Private: returns the retry delay after a failed
 
 -- _check_settle_arrays: validates the arrays of a batch to settle.
 --
--- Locks:  none.
 -- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
 -- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
 create or replace function _check_settle_arrays(
@@ -22390,7 +21733,6 @@ comment on function _check_settle_arrays is 'Private: validates the arrays of a 
 -- their parents. results parallels ids, which ascend and include the children.
 --
 -- Locks:  as _clean_up_jobs.
--- Raises: nothing.
 create or replace function _clean_up_acks(
   items loose_end[],
   children bigint[],
@@ -22420,7 +21762,6 @@ comment on function _clean_up_acks is 'Private: releases the keys and slots in `
 -- ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.
 --
 -- Locks:  the job rows, in id order; as _record_errors, _cancel_superseded and _dead_letter_jobs.
--- Raises: nothing.
 -- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
 create or replace function _fail_attempts(
   ids bigint[],
@@ -22479,8 +21820,6 @@ comment on function _fail_attempts is 'Private: locks the jobs of a batch that h
 -- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
 -- _sort_batch.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  width_bucket is a binary search.
 create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
 returns integer
@@ -22491,9 +21830,6 @@ return indexes[width_bucket(job_id, ids)];
 comment on function _input_index is 'Private: returns the index of a job''s arguments in a batch. ids and indexes come from _sort_batch.';
 
 -- _is_ascending: returns whether no id is less than the one before it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_ascending(ids bigint[])
 returns boolean
 language plpgsql
@@ -22517,9 +21853,6 @@ $$;
 comment on function _is_ascending is 'Private: returns whether no id is less than the one before it.';
 
 -- _is_in_sorted: tests whether ascending ids contain job_id, by binary search.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_in_sorted(job_id bigint, ids bigint[])
 returns boolean
 language sql
@@ -22530,9 +21863,6 @@ comment on function _is_in_sorted is 'Private: tests whether ascending ids conta
 
 -- _is_valid_batch: returns whether job_ids and tokens are non-empty arrays that
 -- _check_settle_arrays accepts.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_batch(job_ids bigint[], tokens bigint[])
 returns boolean
 language sql
@@ -22551,7 +21881,6 @@ comment on function _is_valid_batch is 'Private: returns whether job_ids and tok
 -- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
 -- Locks:  only the rows with a valid lease, so a stale item never waits.
--- Raises: nothing.
 create or replace function _lock_batch(job_ids bigint[], tokens bigint[])
 returns void
 language plpgsql
@@ -22578,9 +21907,6 @@ $$;
 comment on function _lock_batch is 'Private: locks the jobs of a batch in id order before it is settled in slices.';
 
 -- _oversized_results: returns the jobs whose result would be stored and exceeds max_payload.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _oversized_results(ids bigint[], results jsonb[])
 returns bigint[]
 language plpgsql
@@ -22693,7 +22019,6 @@ comment on function _postpone is 'Private: leaves each job to a worker of anothe
 -- although its last_error is that of an expired lease.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  A handler can fail with that text, and a failure without a text keeps the previous one.
 --         The row applies to an attempt that has ended, so it restricts no claim.
 create or replace function _record_reported_failures(job_ids bigint[])
@@ -22720,7 +22045,6 @@ comment on function _record_reported_failures is 'Private: records that the curr
 -- know the job's task.
 --
 -- Locks:  the attempt's row of attempt_start. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  The next claim changes the job's token, so the record no longer applies after it.
 create or replace function _record_unknown_task(job_id bigint, token bigint)
 returns void
@@ -22745,7 +22069,6 @@ comment on function _record_unknown_task is 'Private: records for doctor that an
 -- returns the ids of those jobs in ascending order.
 --
 -- Locks:  as _register_job_lanes and _record_reported_failures. The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
 create or replace function _schedule_retries(
   ids bigint[],
@@ -23051,8 +22374,6 @@ comment on function _settle_mixed is 'Private: applies a different action to eac
 
 -- _slice_size: returns the most items with text or jsonb arguments that one statement settles.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Subscripting an array of those types takes linear time.
 create or replace function _slice_size()
 returns integer
@@ -23064,8 +22385,6 @@ comment on function _slice_size is 'Private: returns the most items with text or
 
 -- _sort_batch: returns a batch's ids in ascending order, their input indexes and a slice size.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order, and
 --         find a row's arguments with _input_index. A join with unnest(ids, tokens) can be planned
 --         as a sequential scan. slice is null if the batch can be settled at once.
@@ -23175,7 +22494,6 @@ comment on function _unclaim is 'Private: releases jobs that have not started, a
 -- exempt when it was recovered. `crash` is the row that counts that lease.
 --
 -- Locks:  that row, and the job's row of suspect. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  _record_stopped_attempts and _record_suspects define that state.
 create or replace function _undo_crash(crash crash_count)
 returns void
@@ -23557,7 +22875,6 @@ $comment$;
 
 -- child_results: returns the outcomes of a job's children.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The outcomes are kept until the parent ends, even if the children's queues keep no
 --         history. If the parent dies, they are kept for a redrive.
@@ -25267,7 +24584,6 @@ comment on function _apply_schedule_edit is 'Private: completes an UPDATE of the
 
 -- _check_edited_job: rejects an edit of a schedule that would make its ticks fail.
 --
--- Locks:  none.
 -- Raises: 22023; JQ007 payload or headers too large.
 -- Notes:  Only changes are checked, so that a schedule that already fails can be paused.
 create or replace function _check_edited_job(before schedule, edited schedule)
@@ -25305,7 +24621,6 @@ comment on function _check_edited_job is 'Private: rejects an edit of a schedule
 
 -- _check_schedule: validates the name and the misfire and overlap options of a schedule.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_schedule(
   name text,
@@ -25369,7 +24684,6 @@ comment on function _check_schedule_owner is 'Private: rejects a definition that
 
 -- _check_schedule_runs: rejects a schedule that has no further tick.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
 returns void
@@ -25391,7 +24705,6 @@ comment on function _check_schedule_runs is 'Private: rejects a schedule that ha
 
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
@@ -25437,7 +24750,6 @@ comment on function _check_times is 'Private: validates the cron expression, int
 -- named application no longer lists.
 --
 -- Locks:  none. The caller has locked schedule_declaration.
--- Raises: nothing.
 -- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
 create or replace function _declaration_items(
   list schedule_declaration,
@@ -25481,7 +24793,6 @@ comment on function _declaration_items is 'Private: returns the schedules of a l
 -- replaced, if ever. The outline is everything except payloads and headers.
 --
 -- Locks:  none. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _declaration_status(
   list schedule_declaration,
   out in_force boolean,
@@ -25539,7 +24850,6 @@ comment on function _declare_schedule is 'Private: stores one schedule of a list
 -- _delete_dormant_schedules: deletes those of the named schedules that are dormant.
 --
 -- Locks:  their rows of declared_schedule and schedule (SKIP LOCKED); as _prune_schedule.
--- Raises: nothing.
 create or replace function _delete_dormant_schedules(names text[])
 returns void
 language plpgsql
@@ -25810,7 +25120,6 @@ comment on function _fire_schedule is 'Private: enqueues up to n jobs for the du
 -- _forget_lost_jobs: clears the last job of each schedule, if unlogged storage has lost it.
 --
 -- Locks:  as _handle_failover; the rows of those schedules (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Until then, the id behaves like that of a finished job, because no other job gets it.
 create or replace function _forget_lost_jobs()
 returns void
@@ -25837,7 +25146,6 @@ comment on function _forget_lost_jobs is 'Private: clears the last job of each s
 -- were pruned, more than 30 days ago.
 --
 -- Locks:  those rows. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _forget_old_declarations(clock timestamptz)
 returns void
 language plpgsql
@@ -25856,9 +25164,6 @@ $$;
 comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
 
 -- _import_pause_note: returns the last_error of a schedule that an import has paused.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _import_pause_note()
 returns text
 language sql
@@ -25870,7 +25175,6 @@ comment on function _import_pause_note is 'Private: returns the last_error of a 
 -- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
 -- result of _parse_cron, or null with `every`.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the time zone.
 create or replace function _next_tick(
   times bigint[],
@@ -25890,9 +25194,6 @@ comment on function _next_tick is 'Private: returns the first tick after a given
 
 -- _is_same_application: returns whether a name and queues belong to the application of a list.
 -- Applications with one name are distinct only if both give queues and have none in common.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_same_application(
   list schedule_declaration,
   application text,
@@ -25907,9 +25208,6 @@ return application = (list).application collate "C"
 comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
 
 -- _json_digest: returns a hash of a JSON value.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _json_digest(value jsonb)
 returns bytea
 language sql
@@ -25920,8 +25218,6 @@ comment on function _json_digest is 'Private: returns a hash of a JSON value.';
 
 -- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Uses binary search, because a schedule may have missed many thousands of ticks.
 create or replace function _latest_tick(
   times bigint[],
@@ -25956,9 +25252,6 @@ $$;
 comment on function _latest_tick is 'Private: returns the last tick at or before `until`. `tick` is any tick at or before it.';
 
 -- _misfire_window: returns the given misfire_window of a schedule, or else its default.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _misfire_window(misfire text, given interval)
 returns interval
 language sql
@@ -25969,7 +25262,6 @@ comment on function _misfire_window is 'Private: returns the given misfire_windo
 
 -- _new_declaration: validates a list of schedules and returns its row for schedule_declaration.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
 returns schedule_declaration
@@ -26010,9 +25302,6 @@ comment on function _new_declaration is 'Private: validates a list of schedules 
 
 -- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
 -- queue is paused.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _next_due(target queue)
 returns timestamptz
 language plpgsql
@@ -26038,7 +25327,6 @@ comment on function _next_due is 'Private: returns when the next schedule of a q
 -- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
 --
 -- Locks:  the rows of declared_schedule, schedule and schedule_owner, in that order.
--- Raises: nothing.
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
 language plpgsql
@@ -26072,7 +25360,6 @@ comment on function _prune_schedule is 'Private: deletes a schedule that its own
 -- the schedules that it has changed.
 --
 -- Locks:  the rows that change. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _put_list_in_force(
   list schedule_declaration,
   changed text[],
@@ -26112,7 +25399,6 @@ comment on function _put_list_in_force is 'Private: puts a list in force, and ma
 -- _revive_schedule: lets a schedule fire again if it is dormant.
 --
 -- Locks:  the row of declared_schedule, then that of schedule, if it is dormant.
--- Raises: nothing.
 create or replace function _revive_schedule(schedule_name text)
 returns void
 language plpgsql
@@ -26151,9 +25437,6 @@ $$;
 comment on function _revive_schedule is 'Private: lets a schedule fire again if it is dormant.';
 
 -- _rollout_period: returns the time for which a replaced list of schedules cannot return.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _rollout_period()
 returns interval
 language sql
@@ -26203,7 +25486,6 @@ comment on function _schedule_from_json is 'Private: calls schedule with the arg
 
 -- _tick_after_change: returns the first tick of a schedule whose timing has changed.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the timing.
 -- Notes:  The new timing starts from now or from the overdue tick, but never before a tick that was
 --         already processed.
@@ -26224,8 +25506,6 @@ comment on function _tick_after_change is 'Private: returns the first tick of a 
 
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The tick is formatted as ISO 8601 in UTC, regardless of the session's time zone.
 create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
 returns jsonb
@@ -26380,7 +25660,6 @@ $comment$;
 
 -- next_runs: previews the run times of a cron expression or interval.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function next_runs(
   cron text default null,
@@ -26859,8 +26138,6 @@ $comment$;
 
 -- _is_paused_by_import: returns whether a schedule is paused only because it is an imported copy.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Unlike the pause of an administrator, this one ends with the next call of schedule. That
 --         call would have started the schedule if the import had not created it.
 create or replace function _is_paused_by_import(checked schedule)
@@ -26874,7 +26151,6 @@ comment on function _is_paused_by_import is 'Private: returns whether a schedule
 -- _is_frequent: returns whether a schedule is frequent at a tick, so that the next job soon does
 -- the work of a failed one.
 --
--- Locks:  none.
 -- Raises: as _next_tick.
 -- Notes:  The ticks of a cron expression can be uneven, and the last one before a gap has no such
 --         successor. run_schedule passes a time between ticks, which needs two within the hour.
@@ -26891,7 +26167,6 @@ comment on function _is_frequent is 'Private: returns whether a schedule is freq
 
 -- _check_pattern: rejects an invalid topic pattern.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_pattern(pattern text)
 returns void
@@ -26918,7 +26193,6 @@ comment on function _check_pattern is 'Private: rejects an invalid topic pattern
 
 -- _check_topic: rejects an invalid topic.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_topic(topic text)
 returns void
@@ -26989,7 +26263,6 @@ comment on function _publish_each is 'Private: enqueues a published job in one q
 
 -- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
 --
--- Locks:  none.
 -- Raises: JQ004.
 -- Notes:  A router publishes on every shard. It is recognized by its application_name. This
 --         prevents a mistake, and is not an access check.
@@ -27023,8 +26296,6 @@ comment on function _reject_remote_topic is 'Private: rejects a topic with subsc
 
 -- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Searches the index of patterns as a trie, so the cost depends on the length of the topic
 --         rather than on the number of subscriptions. `prefix` is the start of a pattern that
 --         matches the words before `next_word`. Each step appends the word, appends * for it,
@@ -27337,7 +26608,6 @@ $comment$;
 
 -- test_routing: returns the subscriptions that match a topic.
 --
--- Locks:  none.
 -- Raises: 22023 for a bad topic.
 create or replace function test_routing(topic text)
 returns table (queue text, pattern text)
@@ -27462,7 +26732,6 @@ comment on function _begin_wait is 'Private: checks the arguments of a new wait 
 
 -- _check_step_name: rejects a null, empty or oversized name of a step, wait or signal.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_step_name(what text, name text)
 returns void
@@ -27486,7 +26755,6 @@ comment on function _check_step_name is 'Private: rejects a null, empty or overs
 --
 -- Locks:  the rows of the waits that can end now, and of their signals (SKIP LOCKED). The caller
 --         has locked the job's row.
--- Raises: nothing.
 -- Notes:  _end_wait cannot end a wait whose rows a sweep has locked. Such a wait counts as ending
 --         in a second, so that the job does not run again and again until the sweep commits.
 create or replace function _end_of_waits(job_id bigint, names text[])
@@ -27537,7 +26805,6 @@ comment on function _end_of_waits is 'Private: returns when the first of these o
 -- It returns false and changes nothing if a sweep has locked one of the two rows.
 --
 -- Locks:  the rows of the wait and its signal (SKIP LOCKED). The caller has locked the job's row.
--- Raises: nothing.
 -- Notes:  A sweep can be part of a claim's long transaction. Waiting for it with the job's row
 --         locked would block the worker's heartbeats, and could deadlock.
 create or replace function _end_wait(job_id bigint, name text, signal text, outcome text)
@@ -27659,7 +26926,6 @@ comment on function _insert_step is 'Private: stores a step, wait or signal with
 --
 -- Locks:  as release, _unpark_group_jobs and _yield_slot_to_children. The caller has locked the
 --         job's row.
--- Raises: nothing.
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
 --         In a group with one slot the job keeps that slot, so that the group stays in order,
 --         unless its children need it. In other groups it frees its slot, and joins the group again
@@ -27707,9 +26973,6 @@ $$;
 comment on function _release_to_wait is 'Private: releases a job until a deadline. It returns `waiting`, or `lost` if the lease has just expired.';
 
 -- _step_failure_value: returns what a handler learns of a step's final failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _step_failure_value(f step_failure)
 returns jsonb
 language sql
@@ -27836,7 +27099,6 @@ comment on function _wait is 'Private: begins or continues a wait. It returns th
 -- stays so, and is due when that ends.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: nothing.
 create or replace function _wake_job(job_id bigint)
 returns void
 language plpgsql
@@ -27926,7 +27188,6 @@ $comment$;
 
 -- explain_signal: returns why a signal is too late, and the signals for which a job waits.
 --
--- Locks:  none.
 -- Raises: 22023 for a null job_id or an invalid name.
 create or replace function explain_signal(
   job_id bigint,
@@ -28170,7 +27431,6 @@ $comment$;
 
 -- get_step_failures: returns the steps of a job that have used some of their own attempts.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 create or replace function get_step_failures(job_id bigint)
 returns table (
@@ -28232,7 +27492,6 @@ $comment$;
 
 -- get_steps: returns the steps, waits and signals of a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The rows of a deleted job remain until a sweep, and are not returned.
 create or replace function get_steps(job_id bigint)
@@ -28313,7 +27572,6 @@ $comment$;
 
 -- get_waits: returns the waits of a job, with the properties that get_steps lacks.
 --
--- Locks:  none.
 -- Raises: as get_steps.
 create or replace function get_waits(job_id bigint)
 returns table (name text, outcome text, signals text[], sleep boolean, deadline timestamptz)
@@ -28963,9 +28221,6 @@ $comment$;
 
 -- _can_replay: returns whether a payload is that of a dead letter and has the keys that a replay
 -- needs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _can_replay(payload jsonb)
 returns boolean
 language sql
@@ -28978,7 +28233,6 @@ comment on function _can_replay is 'Private: returns whether a payload is that o
 
 -- _check_dead_selection: checks the arguments with which redrive and discard_dead select jobs.
 --
--- Locks:  none.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
 --         and for n without a queue.
 create or replace function _check_dead_selection(dead_ids bigint[], queue text, n integer)
@@ -29009,7 +28263,6 @@ comment on function _check_dead_selection is 'Private: checks the arguments with
 -- _clear_side_rows: deletes the errors, steps and options that remain of a deleted job.
 --
 -- Locks:  those rows, beginning with the ones by which sweeps find them.
--- Raises: nothing.
 -- Notes:  Unlike _delete_side_rows, it waits for a sweep. That sweep could otherwise delete the
 --         rows that the job gets when it returns with the same id.
 create or replace function _clear_side_rows(job_id bigint)
@@ -29040,8 +28293,6 @@ comment on function _clear_side_rows is 'Private: deletes the errors, steps and 
 -- _dead_member: finds a dead member of a tree. stored_id is job_id for a dead job, and otherwise
 -- the id of the job's dead letter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure. So is
 --         a suspended one.
 create or replace function _dead_member(job_id bigint)
@@ -29077,8 +28328,6 @@ comment on function _dead_member is 'Private: finds a dead member of a tree. sto
 -- _dead_tree_ids: returns the given dead jobs and dead letters, and those of the other dead members
 -- of their trees. Each tree starts at the highest dead ancestor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
 --         omitted if it starts at a dead job whose parent has ended for good. A dead letter needs
 --         no parent, so a given one is always returned with its descendants.
@@ -29138,7 +28387,6 @@ comment on function _dead_tree_ids is 'Private: returns the given dead jobs and 
 -- returns their number.
 --
 -- Locks:  as _delete_side_rows and _review_within_budget. The caller has locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The budget is charged the stored size, because a deletion does not decompress.
 create or replace function _delete_dead_jobs(ids bigint[])
 returns bigint
@@ -29197,8 +28445,6 @@ comment on function _delete_dead_jobs is 'Private: deletes the first of the give
 -- _job_of_letter: returns the id of the job that a dead letter describes, or null if that job has
 -- no links.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id in the payload is not used, because an import does not change it.
 create or replace function _job_of_letter(letter_id bigint)
 returns bigint
@@ -29271,7 +28517,6 @@ comment on function _lock_dead_jobs is 'Private: locks the given dead jobs, or t
 -- claimed, and returns their sorted ids.
 --
 -- Locks:  rows of dead_job and then rows of job, each in id order.
--- Raises: nothing.
 create or replace function _lock_dead_members(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -29301,7 +28546,6 @@ comment on function _lock_dead_members is 'Private: locks those of the given dea
 -- sorted ids. Omits trees that cannot be redriven completely.
 --
 -- Locks:  rows of dead_job and job, skipping those that another transaction has locked.
--- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -29386,9 +28630,6 @@ $$;
 comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
 
 -- _member_jobs: returns the ids under which these dead jobs and dead letters have their links.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _member_jobs(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -29405,8 +28646,6 @@ comment on function _member_jobs is 'Private: returns the ids under which these 
 -- _oldest_orphans: returns those of a queue's oldest dead jobs that a redrive of the queue must
 -- skip, because the parent of their tree has ended or is superseded.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads until it has seen n other jobs, and at most max_orphans more than n. The steps
 --         double, so a queue without such jobs costs one step of n jobs.
 create or replace function _oldest_orphans(queue text, n integer)
@@ -29450,7 +28689,6 @@ comment on function _oldest_orphans is 'Private: returns those of a queue''s old
 -- returns their number.
 --
 -- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  A row is outdated if its job was redriven or deleted while the row was locked. The row of
 --         an expired job without its own keep_dead applies only if the queue's is forever.
 create or replace function _purge_by_own_retention(queue_id bigint, n integer)
@@ -29510,7 +28748,6 @@ comment on function _purge_by_own_retention is 'Private: deletes up to n dead jo
 -- their own keep_dead, and returns their number.
 --
 -- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
 --         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
 --         reads the range once more.
@@ -29568,7 +28805,6 @@ comment on function _purge_by_queue_retention is 'Private: examines up to n jobs
 -- returns their number.
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
 -- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
 --         up to n of its dead jobs are unblocked first.
 create or replace function _purge_dead_jobs(target queue, n integer)
@@ -29609,7 +28845,6 @@ comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs olde
 -- `complete` is false if a limit may have stopped it.
 --
 -- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
 --         as the last one. The index has no order among these, so a range cannot divide them.
 create or replace function _purge_dead_range(
@@ -29650,7 +28885,6 @@ comment on function _purge_dead_range is 'Private: deletes up to n jobs without 
 -- _read_dead_letter: returns the dead job that a dead letter describes. Its id is that of
 -- _replayed_id.
 --
--- Locks:  none.
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
 --         max_payload; 22023 for invalid values. DETAIL names the dead letter.
 -- Notes:  Any producer can enqueue a job that looks like a dead letter, so all values are checked.
@@ -29765,7 +28999,6 @@ comment on function _read_dead_letter is 'Private: returns the dead job that a d
 -- without their own keep_dead, and returns their number.
 --
 -- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
--- Raises: nothing.
 create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
 returns bigint
 language plpgsql
@@ -29972,9 +29205,6 @@ comment on function _redrive_jobs is 'Private: returns locked dead jobs, and the
 
 -- _redrive_obstacle: returns why a dead job or dead letter cannot return to its queue, as an
 -- outcome of change_jobs. It returns null if it can.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _redrive_obstacle(id bigint)
 returns text
 language plpgsql
@@ -30008,8 +29238,6 @@ comment on function _redrive_obstacle is 'Private: returns why a dead job or dea
 
 -- _replayed_id: returns the id that the job of a dead letter had, or null if that is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any producer can write an id into a payload, and an import does not change it. So the id
 --         counts only if the dead letter has inherited an error from that job (_link_dead_letter).
 create or replace function _replayed_id(letter_id bigint)
@@ -30066,7 +29294,6 @@ comment on function _restore_dependents is 'Private: calls _review_dependents fo
 -- queue.
 --
 -- Locks:  the dead_job rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
 --         imported after it.
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
@@ -30163,7 +29390,6 @@ comment on function _unwrap_dead_letter is 'Private: replaces a locked dead lett
 -- _warn_of_dead_letters: warns if jobs of a queue are in its dead-letter queue, for a call that
 -- named the queue and found nothing.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  It reads only the latest dead letters, so it can miss those in a shared queue.
 create or replace function _warn_of_dead_letters(queue_id bigint)
@@ -30201,8 +29427,6 @@ comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue 
 -- _without_obstacles: removes the members that cannot return from the trees of a redrive, unless
 -- the caller has selected them.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The dead jobs below such a dead job are removed too, because they need their parent.
 create or replace function _without_obstacles(members bigint[], selected bigint[])
 returns bigint[]
@@ -30233,9 +29457,6 @@ $$;
 comment on function _without_obstacles is 'Private: removes the members that cannot return from the trees of a redrive, unless the caller has selected them.';
 
 -- blocked_groups: returns the dead jobs that block their group.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function blocked_groups()
 returns table (queue text, group_key text, job_id bigint, error text, dead_at timestamptz)
 language plpgsql
@@ -30711,7 +29932,6 @@ comment on function _apply_queue_settings is 'Private: applies and validates cha
 
 -- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_limits(
   policy text,
@@ -30758,7 +29978,6 @@ comment on function _check_limits is 'Private: validates the policy, limits and 
 
 -- _check_queue_options: validates `options` of create_queue and alter_queue.
 --
--- Locks:  none.
 -- Raises: as _check_options; 22023 for an invalid value.
 create or replace function _check_queue_options(options jsonb)
 returns void
@@ -30809,7 +30028,6 @@ comment on function _check_queue_options is 'Private: validates `options` of cre
 -- _check_stranded_work: rejects the drop of a queue that has dead jobs or jobs that a death has
 -- cancelled, which could then never return, or that an on_failure names.
 --
--- Locks:  none.
 -- Raises: JQ004.
 -- Notes:  No index has the queue of an on_failure, so all jobs with that option are read. Dead jobs
 --         and dead letters count, because they can return and die again.
@@ -30939,8 +30157,6 @@ comment on function _drop_queue is 'Private: drops a queue, and with force its l
 
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A new option also needs a check in _check_queue_options.
 --         retry_for is omitted, because a queue stores only the retry settings that it chooses.
 create or replace function _queue_option_names()
@@ -30957,7 +30173,6 @@ comment on function _queue_option_names is 'Private: returns the keys that `opti
 -- are deleted only if `running` is true.
 --
 -- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs; their rows of imported_job.
--- Raises: nothing.
 -- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
 returns bigint
@@ -31006,7 +30221,6 @@ comment on function _remove_jobs is 'Private: deletes the jobs of a queue withou
 -- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
 -- new queue, which gets all defaults.
 --
--- Locks:  none.
 -- Raises: 22023 for an unknown name.
 create or replace function _reset_queue_settings(settings queue, reset text[])
 returns queue
@@ -31063,7 +30277,6 @@ comment on function _reset_queue_settings is 'Private: restores the named settin
 -- _set_queue_options: stores validated queue options, and returns whether any changed.
 --
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
--- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
 --         max_crashes gets its default instead. A queue without that option or group_rate_limit has
 --         no such limit, so unlimited() removes them.
@@ -31700,8 +30913,6 @@ $comment$;
 
 -- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  As a subquery, this rare test would be set up in each execution of its caller.
 create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
 returns boolean
@@ -31721,8 +30932,6 @@ comment on function _waits_without_deadline is 'Private: returns whether a job h
 -- _letter_options: returns the options of the job that a dead letter describes, or null if the
 -- payload is not that of a dead letter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any producer can write such a payload, so no value is cast.
 create or replace function _letter_options(payload jsonb)
 returns jsonb
@@ -31744,7 +30953,6 @@ comment on function _letter_options is 'Private: returns the options of the job 
 
 -- child_counts: counts the children of jobs by state.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function child_counts(job_ids bigint[])
 returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
@@ -31794,7 +31002,6 @@ $comment$;
 
 -- get_external_ids: returns the external ids of a job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function get_external_ids(job_id bigint)
 returns text[]
@@ -31844,7 +31051,6 @@ $comment$;
 
 -- get_job: returns one live, dead or done job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
 create or replace function get_job(job_id bigint)
@@ -31884,7 +31090,6 @@ $comment$;
 
 -- get_job_by_external_id: returns the job that an external id of a queue names.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function get_job_by_external_id(queue text, external_id text)
 returns setof all_jobs
@@ -31923,7 +31128,6 @@ $comment$;
 
 -- get_job_errors: returns the error history of one job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Each copy of a history belongs to a newer job, and only the newest can still be stored.
 create or replace function get_job_errors(job_id bigint)
@@ -31972,7 +31176,6 @@ $comment$;
 
 -- get_job_options: returns the options of a job that get_job lacks, and its follow-up job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function get_job_options(job_id bigint)
 returns jsonb
@@ -32086,7 +31289,6 @@ $comment$;
 
 -- get_keep_dead: returns the keep_dead that a job was enqueued with.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
 create or replace function get_keep_dead(job_id bigint)
@@ -32133,7 +31335,6 @@ $comment$;
 
 -- get_progress: returns the progress of a job.
 --
--- Locks:  none.
 -- Raises: as get_job.
 -- Notes:  A worker, which may not call get_job, needs this to continue an earlier attempt.
 create or replace function get_progress(job_id bigint)
@@ -32166,7 +31367,6 @@ $comment$;
 
 -- get_result: returns whether and how a job has ended.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Callers poll, so a live job costs one index lookup. The function is stable: all its
 --         statements use one snapshot, and cannot miss a job that moves between tables.
@@ -32239,7 +31439,6 @@ $comment$;
 
 -- get_retry_state: returns what save_retry_state has stored for a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The row of a deleted job remains until a sweep, and is not returned.
 create or replace function get_retry_state(job_id bigint)
@@ -32282,7 +31481,6 @@ $comment$;
 
 -- get_started_at: returns when the last attempt of a job started.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Only a job that died with a lease has a worker in dead_job.
 create or replace function get_started_at(job_id bigint)
@@ -32331,7 +31529,6 @@ $comment$;
 
 -- preview_cancel: returns what would become of jobs and their dependents after a cancellation.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function preview_cancel(job_ids bigint[])
 returns table (job_id bigint, outcome text)
@@ -32390,7 +31587,6 @@ $comment$;
 
 -- queue_stats: returns the statistics of a queue at a bounded cost.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
 -- Notes:  The function is stable, so all figures come from one snapshot.
 create or replace function queue_stats(queue text, bound integer default 10000)
@@ -32525,7 +31721,6 @@ $comment$;
 
 -- retry_window: returns how long a queue keeps retrying a job that always fails.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  Every delay comes from _backoff, as in retry. Delays never decrease, so the loop ends at
 --         the first one that equals the last. From attempt 1000 on, the middle delay of a range of
@@ -32593,8 +31788,6 @@ $comment$;
 
 -- shard_number: returns the number of the range from which this installation takes job ids.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The number is stored only in the bounds of the sequence, so the two cannot disagree, and
 --         a schema-only dump or a downgrade keeps it.
 create or replace function shard_number()
@@ -32623,8 +31816,6 @@ $comment$;
 
 -- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
 --         A wait without a deadline ends the search in its lane, which keeps the work bounded.
 --         The planner inlines this function, so the caller's settings apply.
@@ -32666,9 +31857,6 @@ comment on function _first_due_at is 'Private: returns one row with the result o
 
 -- _argument_forms: returns an array of the JSON values that the text of a search stands for: the
 -- string, and the number or boolean with that spelling.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _argument_forms(value text)
 returns jsonb
 language plpgsql
@@ -32688,8 +31876,6 @@ comment on function _argument_forms is 'Private: returns an array of the JSON va
 
 -- _argument_path: returns a JSON path that finds an argument with the given value in a payload.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Dots in the name separate the names of nested objects. In lax mode, each step also
 --         applies to the elements of an array.
 --         The depth is limited so that one deeply nested payload cannot exhaust the stack and make
@@ -32717,8 +31903,6 @@ comment on function _argument_path is 'Private: returns a JSON path that finds a
 
 -- _error_message: returns the message of an error, or null if it has none.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
 --         traceback. For the form of the literals, see _error_pattern.
 create or replace function _error_message(error text)
@@ -32735,8 +31919,6 @@ comment on function _error_message is 'Private: returns the message of an error,
 
 -- _released_failures: returns how many of a job's latest retries had an error and used no attempt.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
 --         steps do not count, because their jobs are documented as not retrying.
 create or replace function _released_failures(job_id bigint)
@@ -32758,9 +31940,6 @@ $$;
 comment on function _released_failures is 'Private: returns how many of a job''s latest retries had an error and used no attempt.';
 
 -- _filter_direction: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _filter_direction(filter jsonb)
 returns integer
 language sql
@@ -32771,8 +31950,6 @@ comment on function _filter_direction is 'Private: returns -1 if a filter of fin
 
 -- _filter_ids: returns the ids that a filter lists, or null if it has no key `ids`.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An array literal may quote its elements, so the ids may be JSON numbers or strings.
 create or replace function _filter_ids(filter jsonb)
 returns bigint[]
@@ -32783,9 +31960,6 @@ return translate(filter ->> 'ids', '[]', '{}')::bigint[];
 comment on function _filter_ids is 'Private: returns the ids that a filter lists, or null if it has no key `ids`.';
 
 -- _filter_sources: returns the tables that can hold jobs in the states that a filter selects.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _filter_sources(filter jsonb)
 returns text[]
 language sql
@@ -32804,8 +31978,6 @@ comment on function _filter_sources is 'Private: returns the tables that can hol
 -- _irregular_history: returns the ids of up to n jobs in history. If there are fewer, they include
 -- all irregular jobs of these queues that were enqueued since a time; see _history_indexes.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A partition without the index contributes all its jobs.
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
@@ -32847,9 +32019,6 @@ $$;
 comment on function _irregular_history is 'Private: returns the ids of up to n jobs in history. If there are fewer, they include all irregular jobs of these queues that were enqueued since a time; see _history_indexes.';
 
 -- _live_state: returns the state of a live job, as in the view jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _live_state(j job, clock timestamptz)
 returns text
 language sql
@@ -32866,9 +32035,6 @@ comment on function _live_state is 'Private: returns the state of a live job, as
 
 -- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
 -- result includes the first n by id, and can include others. A null n returns all.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
 language plpgsql
@@ -32884,8 +32050,6 @@ comment on function _matching_jobs is 'Private: returns the jobs after an id tha
 
 -- _may_have_substate: returns false for a live job that cannot have a substate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This saves the call of _substate for a job that is running, suspended, parked or new.
 --         The planner reduces the row argument to its columns.
 create or replace function _may_have_substate(j job, clock timestamptz)
@@ -32900,7 +32064,6 @@ comment on function _may_have_substate is 'Private: returns false for a live job
 -- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order or its
 -- reverse.
 --
--- Locks:  none.
 -- Raises: 22023 for null or negative n.
 -- Notes:  With the filter key `_max_reads`, the search can pause as in _search_jobs. The last row
 --         then has only the id that the search has reached.
@@ -32971,8 +32134,6 @@ comment on function _page_of_jobs is 'Private: returns the first n jobs after an
 
 -- _recent_history: returns the ids of up to n jobs of these queues that have ended since a time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner settings are those of _search_history_index.
 create or replace function _recent_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]
@@ -32990,8 +32151,6 @@ comment on function _recent_history is 'Private: returns the ids of up to n jobs
 
 -- _retry_error: returns the last error of a retrying job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are columns of job. An expired lease is not in last_error before a sweep.
 create or replace function _retry_error(job_id bigint, lease_until timestamptz, last_error text)
 returns text
@@ -33004,8 +32163,6 @@ comment on function _retry_error is 'Private: returns the last error of a retryi
 -- _running_jobs: returns the running jobs among the first n jobs of each lane of a queue that were
 -- due at due_by, and for how long they have run. That time is null if their start is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _running_jobs(
   queue_id bigint,
@@ -33029,8 +32186,6 @@ comment on function _running_jobs is 'Private: returns the running jobs among th
 -- _sample_dead_by_error: estimates the rows of count_matching_by_error from a sample of all dead
 -- jobs and dead letters. A null queue_name means all queues.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `count` and `exact` are those of _scale_sample.
 create or replace function _sample_dead_by_error(
   queue_name text,
@@ -33105,8 +32260,6 @@ comment on function _sample_dead_by_error is 'Private: estimates the rows of cou
 
 -- _sample_pages: chooses about 100 pages of a table. Each stands for `stride` pages.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It divides the table into runs of `stride` pages and chooses one page of each run. Unlike
 --         TABLESAMPLE, this cannot miss a long series of similar jobs.
 --         The rows of a page have a ctid strictly between page_start and page_end. The caller reads
@@ -33140,8 +32293,6 @@ comment on function _sample_pages is 'Private: chooses about 100 pages of a tabl
 -- _sample_retrying_by_error: estimates the rows of count_retrying_by_error from a sample of all
 -- live jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `count` and `exact` are those of _scale_sample.
 create or replace function _sample_retrying_by_error(queue_ids bigint[])
 returns table (
@@ -33198,8 +32349,6 @@ comment on function _sample_retrying_by_error is 'Private: estimates the rows of
 
 -- _scale_sample: turns the number of jobs on `pages` pages of _sample_pages into a figure.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `exact` is true if the sample was the whole table, and false for an estimate. It is null
 --         if `count` is only the number of jobs that were read. Jobs that failed together share
 --         pages, so scaling one or two pages could turn 50 jobs into thousands.
@@ -33217,8 +32366,6 @@ comment on function _scale_sample is 'Private: turns the number of jobs on `page
 
 -- _scan_jobs: reads up to n live, dead and done jobs, and tests each against a filter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads the jobs with the given ids, or the jobs of all queues that follow the id
 --         `after`. If both are null, it reads the jobs of the filter's queue, in no particular
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
@@ -33421,8 +32568,6 @@ comment on function _scan_jobs is 'Private: reads up to n live, dead and done jo
 
 -- _scan_substates: returns the jobs of these queues that have a substate, at a bounded cost.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index has the substate, because claims would have to update it. The scan reads the
 --         first `bound` due jobs and the first `bound` scheduled jobs of each lane. A queue that
 --         reaches this limit has one more row, with a null job_id. Two samples then find more jobs:
@@ -33504,9 +32649,6 @@ comment on function _scan_substates is 'Private: returns the jobs of these queue
 
 -- _search_history_index: returns fewer than n ids that include all jobs of done_job that match a
 -- filter, or null if no index narrows the search that far.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_history_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -33563,8 +32705,6 @@ comment on function _search_history_index is 'Private: returns fewer than n ids 
 
 -- _search_jobs: is _matching_jobs with two optional limits on the jobs that it reads.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
 --         jobs of all queues by id, and an index on payload, state or time. The steps double, so
@@ -33705,9 +32845,6 @@ comment on function _search_jobs is 'Private: is _matching_jobs with two optiona
 
 -- _search_payload_index: returns the ids of up to n jobs of one table whose payload contains a
 -- value. Returns null unless the user has created a GIN index on that table's payload.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -33744,9 +32881,6 @@ $$;
 comment on function _search_payload_index is 'Private: returns the ids of up to n jobs of one table whose payload contains a value. Returns null unless the user has created a GIN index on that table''s payload.';
 
 -- _search_state_index: returns the ids of up to n live jobs whose run_at fits a filter's states.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_state_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -33811,8 +32945,6 @@ comment on function _search_state_index is 'Private: returns the ids of up to n 
 
 -- _stored_by_task: counts the live and dead jobs of a queue by task, at a bounded cost.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A task can have several rows. exact is false in the rows of a range that has reached the
 --         bound.
 create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
@@ -33888,8 +33020,6 @@ comment on function _stored_by_task is 'Private: counts the live and dead jobs o
 -- _substate: returns retrying, sleeping, awaiting_signal or null for a job that passes
 -- _may_have_substate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A release refunds its attempt, and a redrive or the ack of a parent resets the count. A
 --         job without a lease therefore has attempts only if they failed. _failed_runs adds the
 --         failures after which the job was released.
@@ -33951,8 +33081,6 @@ comment on function _substate is 'Private: returns retrying, sleeping, awaiting_
 
 -- _task_of: returns the header `task` of a live job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead letter has the name in its payload, which is read only if has_letters is true.
 create or replace function _task_of(j job, has_letters boolean)
 returns jsonb
@@ -33965,8 +33093,6 @@ comment on function _task_of is 'Private: returns the header `task` of a live jo
 
 -- _without_causes: removes the causes from the error pattern of a Python exception group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A filter with this pattern selects the jobs with any causes.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
 --         strpos spares most patterns the regular expression, which is much slower.
@@ -33980,9 +33106,6 @@ return case when strpos(pattern collate "C", 'sub-exception') = 0 then pattern c
 comment on function _without_causes is 'Private: removes the causes from the error pattern of a Python exception group.';
 
 -- _without_key: removes a key from a filter that has not been checked, and so may be no object.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _without_key(filter jsonb, key text)
 returns jsonb
 language sql
@@ -33993,7 +33116,6 @@ comment on function _without_key is 'Private: removes a key from a filter that h
 
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 create or replace function count_dead_by_error(queue text default null, bound integer default 1000)
 returns table (
@@ -34042,7 +33164,6 @@ $comment$;
 
 -- count_dead_letters: counts each queue's jobs that are now in its dead-letter queue.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 -- Notes:  A dead-letter queue is read once, however many queues share it.
 create or replace function count_dead_letters(queue text default null, bound integer default 1000)
@@ -34105,7 +33226,6 @@ $comment$;
 
 -- count_jobs: counts jobs by queue and state.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
 create or replace function count_jobs(queue text default null, state text default null)
 returns setof job_count
@@ -34158,7 +33278,6 @@ $comment$;
 
 -- count_matching: counts the jobs that match a filter.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for a negative bound.
 create or replace function count_matching(filter jsonb, bound integer default null)
 returns bigint
@@ -34194,7 +33313,6 @@ $comment$;
 -- count_matching_by_error: counts the latest dead jobs and dead letters that match a filter, by
 -- their last error.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
 --         _sample_dead_by_error. Its role cannot call a private function. With the private
@@ -34306,7 +33424,6 @@ $comment$;
 
 -- count_retrying_by_error: counts the retrying jobs that match a filter, by their last error.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
 --         _sample_retrying_by_error. Its role cannot call a private function. With the private
@@ -34418,7 +33535,6 @@ $comment$;
 
 -- count_substates: counts the jobs that are retrying, sleeping or awaiting a signal.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 create or replace function count_substates(queue text default null, bound integer default 1000)
 returns setof substate_count
@@ -34481,9 +33597,6 @@ Example:
 $comment$;
 
 -- estimate_jobs: estimates the numbers of jobs from about 100 pages of each table.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function estimate_jobs(history boolean default false)
 returns table (
   queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
@@ -34574,7 +33687,6 @@ $comment$;
 
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter and _page_of_jobs; 22023 for an unknown order.
 -- Notes:  The dashboard bounds a call with the private key `_max_reads`; see _page_of_jobs.
 create or replace function find_jobs(filter jsonb, after bigint default 0, n integer default 100)
@@ -34620,7 +33732,6 @@ $comment$;
 
 -- list_jobs: returns a page of jobs in id order.
 --
--- Locks:  none.
 -- Raises: 22023 for null or negative n and an unknown state; JQ001 no such queue.
 create or replace function list_jobs(
   queue text default null,
@@ -34669,7 +33780,6 @@ $comment$;
 
 -- task_stats: returns the job counts and the recent activity of each task, at a bounded cost.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period; as _check_bound.
 create or replace function task_stats(
   queue text default null,
@@ -34784,8 +33894,6 @@ $comment$;
 
 -- _error_pattern: returns the message of an error, with # in place of ids and numbers.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An id is a UUID, a hexadecimal word, or a word with two runs of digits.
 --         The result is null if there is no message. It has no trailing white space, which a user
 --         could not copy from a table.
@@ -34807,8 +33915,6 @@ comment on function _error_pattern is 'Private: returns the message of an error,
 -- _failed_runs: returns how many runs of a job have failed, with or without using an attempt. A
 -- running attempt counts too.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are columns of job.
 create or replace function _failed_runs(job_id bigint, attempt integer, last_error text)
 returns integer
@@ -34820,8 +33926,6 @@ comment on function _failed_runs is 'Private: returns how many runs of a job hav
 
 -- _unambiguous_pattern: returns a pattern with which a filter selects only its own error group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `longest` is the greatest length of the counted patterns that differ only in causes.
 --         A pattern without causes selects all of those groups, so that discarding its row would
 --         discard the others too. The suffix prevents that; see _scan_jobs.
@@ -34837,8 +33941,6 @@ comment on function _unambiguous_pattern is 'Private: returns a pattern with whi
 
 -- _error_group: returns the pattern of an error, with <1 address> in place of e-mail addresses.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No result of _error_pattern has a digit. A filter can therefore tell <1 address> from the
 --         text of an error, and also accept a pattern that spells out an address.
 create or replace function _error_group(error text)
@@ -34993,8 +34095,6 @@ comment on function _add_to_tasks is 'Private: adds the reported figures of a qu
 
 -- _backlog: counts a queue's ready jobs, up to `bound` per lane, and returns the age of the oldest.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The figures are those of queue_stats, without the cost of its other counts. It skips at
 --         most 1,000 jobs of paused or exhausted groups in each lane.
 create or replace function _backlog(
@@ -35034,7 +34134,6 @@ comment on function _backlog is 'Private: counts a queue''s ready jobs, up to `b
 
 -- _check_counts: validates `counts` of report_worker.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_counts(counts jsonb)
 returns void
@@ -35070,7 +34169,6 @@ comment on function _check_counts is 'Private: validates `counts` of report_work
 
 -- _check_task_counts: validates the option task_counts of report_worker.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_task_counts(task_counts jsonb)
 returns void
@@ -35093,8 +34191,6 @@ comment on function _check_task_counts is 'Private: validates the option task_co
 
 -- _ready_jobs: returns when the first n ready jobs of each lane of a queue became ready.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It ignores the pauses and rates of groups; see _backlog.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _ready_jobs(queue_id bigint, n integer, clock timestamptz)
@@ -35177,8 +34273,6 @@ comment on function _sample_queues is 'Private: records the backlog of every que
 
 -- _serves_queue: returns whether any of the names and patterns matches a queue name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A pattern does not match the dead-letter queue of another queue that it matches, because
 --         the handler that failed would consume its own dead letters.
 create or replace function _serves_queue(queues text[], queue text)
@@ -35211,7 +34305,6 @@ comment on function _serves_queue is 'Private: returns whether any of the names 
 
 -- list_workers: returns all workers, or those that serve a queue.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue.
 create or replace function list_workers(queue text default null)
 returns setof workers
@@ -35249,7 +34342,6 @@ $comment$;
 
 -- queue_series: returns the time series of one queue or of all queues, without gaps.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period or step.
 create or replace function queue_series(
   queue text default null,
@@ -35583,9 +34675,6 @@ comment on function _apply_grants is 'Private: grants what the recorded capabili
 
 -- _capability_privileges: returns the privileges that each capability consists of, with objects
 -- written as in _granted_privileges.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _capability_privileges()
 returns table (capability text, name text, object text, privilege text)
 language sql
@@ -35615,7 +34704,6 @@ comment on function _capability_privileges is 'Private: returns the privileges t
 
 -- _check_access: rejects an unknown capability, an unknown role, and the owner.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  current_user is the owner, because the callers are SECURITY DEFINER.
 create or replace function _check_access(role name, capability text)
@@ -35647,8 +34735,6 @@ comment on function _check_access is 'Private: rejects an unknown capability, an
 -- _column_write_privileges: returns the privileges other than SELECT that were granted on columns
 -- of the queue's tables and views.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. No capability gives such a privilege.
 create or replace function _column_write_privileges()
 returns table (grantee oid, table_name name, column_name name, privilege text)
@@ -35673,8 +34759,6 @@ comment on function _column_write_privileges is 'Private: returns the privileges
 -- _granted_privileges: returns the privileges that roles other than the owner hold on the schema
 -- and on the queue's objects.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
 --         that a DBA may grant directly. EXECUTE is not one of them for PUBLIC, or for a role that
 --         can execute private functions: it then comes from a default or from a grant on all
@@ -35716,9 +34800,6 @@ comment on function _granted_privileges is 'Private: returns the privileges that
 
 -- _has_other_privileges: returns whether a role was granted a privilege on an object of an
 -- application that shares the schema.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_other_privileges(role oid)
 returns boolean
 language sql
@@ -35744,8 +34825,6 @@ comment on function _has_other_privileges is 'Private: returns whether a role wa
 
 -- _is_subscriber: returns whether this installation receives its rows by logical replication.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A migration on a subscriber must not insert rows that the publisher will send, or drop
 --         tables that the publisher still writes to. Either would stop the replication.
 create or replace function _is_subscriber()
@@ -35763,7 +34842,6 @@ comment on function _is_subscriber is 'Private: returns whether this installatio
 -- _revoke_reads: revokes the read privileges that a role held only through a capability.
 --
 -- Locks:  as _apply_grants.
--- Raises: nothing.
 -- Notes:  PostgreSQL does not record that a privilege was granted twice. A role that can read table
 --         job is taken to have GRANT SELECT ON ALL TABLES, and keeps the views. A role keeps USAGE
 --         on the schema while it holds any other privilege in it.
@@ -35799,7 +34877,6 @@ comment on function _revoke_reads is 'Private: revokes the read privileges that 
 -- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
 --
 -- Locks:  access_grant against other writers.
--- Raises: nothing.
 -- Notes:  Deletes the rows of dropped roles, and records _unrecorded_capabilities.
 create or replace function _sync_access_grants()
 returns void
@@ -35939,8 +35016,6 @@ $comment$;
 
 -- _required_privileges: returns the privileges that the recorded capabilities call for.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  After a restore without owners, the new owner may have a recorded capability. It needs no
 --         grant.
 create or replace function _required_privileges()
@@ -35960,8 +35035,6 @@ comment on function _required_privileges is 'Private: returns the privileges tha
 -- _unrecorded_capabilities: returns the capabilities of roles that have no row in access_grant but
 -- hold all privileges of a capability.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a role was renamed, or the table was truncated or restored without data.
 create or replace function _unrecorded_capabilities()
 returns table (grantee oid, capability text)
@@ -36001,8 +35074,6 @@ comment on function _unrecorded_capabilities is 'Private: returns the capabiliti
 -- _excess_privileges: returns the privileges that exceed a role's capabilities and the read
 -- privileges that a DBA may grant.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. object is written as in _granted_privileges, or names a column, or
 --         is the kind of object of a default privilege. held is true if only the grant option is in
 --         excess. Default privileges for all schemas are left out: they can only be removed for all
@@ -36069,8 +35140,6 @@ comment on function _excess_privileges is 'Private: returns the privileges that 
 -- _has_successor: returns whether another release of a schedule's application has removed or
 -- replaced the schedule, and serves its queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  That release may lack a queue of the last declarer, which then never has a worker again.
 create or replace function _has_successor(declared declared_schedule, clock timestamptz)
 returns boolean
@@ -36102,7 +35171,6 @@ comment on function _has_successor is 'Private: returns whether another release 
 --
 -- Locks:  the rows of declared_schedule and schedule that change (SKIP LOCKED). The worker's next
 --         report handles the skipped ones.
--- Raises: nothing.
 create or replace function _record_declarer(report schedule_report, clock timestamptz)
 returns void
 language plpgsql
@@ -36148,9 +35216,6 @@ comment on function _record_declarer is 'Private: makes a worker the last declar
 
 -- _restart_period: returns how long a schedule that becomes dormant keeps its ticks, in case its
 -- workers are only restarting.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _restart_period(
   declared declared_schedule,
   declarer_is_silent boolean,
@@ -36193,7 +35258,6 @@ comment on function _restart_period is 'Private: returns how long a schedule tha
 --
 -- Locks:  the row of declared_schedule, if it changes (SKIP LOCKED); as _revive_schedule and
 --         _delete_dormant_schedules.
--- Raises: nothing.
 -- Notes:  A restart looks like a removal if another service serves the same queues. The schedule
 --         therefore stops at once, but keeps its ticks until restart_until.
 create or replace function _review_schedule(
@@ -36261,9 +35325,6 @@ comment on function _review_schedule is 'Private: decides whether a schedule is 
 
 -- _unreported_declarers: returns the workers that may declare a schedule without reporting it, and
 -- have not stopped.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unreported_declarers(declared declared_schedule)
 returns setof worker_report
 language plpgsql
@@ -36410,7 +35471,6 @@ $comment$;
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter, another state, or
 --         a condition of replay that payload_has would replace.
 create or replace function _action_filter(action text, filter jsonb)
@@ -36484,7 +35544,6 @@ comment on function _action_filter is 'Private: validates an action and its filt
 -- _cancel_batch: cancels those of the given jobs that still match a filter, with their descendants.
 --
 -- Locks:  as _lock_jobs and _cancel_locked; none in a dry run.
--- Raises: nothing.
 -- Notes:  Without cascade, a job is cancelled only if all its descendants match too, whichever
 --         batch they belong to.
 create or replace function _cancel_batch(
@@ -36536,7 +35595,6 @@ comment on function _cancel_batch is 'Private: cancels those of the given jobs t
 -- include all live descendants.
 --
 -- Locks:  as _finish_jobs.
--- Raises: nothing.
 create or replace function _cancel_locked(ids bigint[])
 returns bigint
 language plpgsql
@@ -36569,7 +35627,6 @@ comment on function _cancel_locked is 'Private: cancels jobs that the caller has
 -- changes nothing if there are descendants and cascade is false.
 --
 -- Locks:  as _lock_jobs and _cancel_locked.
--- Raises: nothing.
 create or replace function _cancel_subtree(job_id bigint, cascade boolean)
 returns bigint
 language plpgsql
@@ -36687,7 +35744,6 @@ comment on function _change_dead_batch is 'Private: redrives, replays or discard
 -- still match a filter. Only reschedule uses run_at.
 --
 -- Locks:  as _lock_jobs, promote, reschedule, suspend and resume; none in a dry run.
--- Raises: nothing.
 create or replace function _change_queued_batch(
   action text,
   filter jsonb,
@@ -36731,9 +35787,6 @@ $$;
 comment on function _change_queued_batch is 'Private: promotes, reschedules, suspends or resumes those of the given jobs that still match a filter. Only reschedule uses run_at.';
 
 -- _declined_locks: returns how many calls _try_lock_jobs has declined in this transaction.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _declined_locks()
 returns integer
 language sql
@@ -36744,7 +35797,6 @@ comment on function _declined_locks is 'Private: returns how many calls _try_loc
 
 -- _filter_run_time: returns the time that the key new_run_at or new_delay of a filter specifies.
 --
--- Locks:  none.
 -- Raises: as _new_run_time; 22023 unless there is exactly one such key with a valid value.
 -- Notes:  The released signature of change_jobs has no other place for an action's argument.
 create or replace function _filter_run_time(filter jsonb)
@@ -36774,9 +35826,6 @@ comment on function _filter_run_time is 'Private: returns the time that the key 
 
 -- _ids_to_lock: returns the live jobs, and optionally their descendants, in the order of
 -- _subtree_ids.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _ids_to_lock(ids bigint[], descendants boolean)
 returns bigint[]
 language plpgsql
@@ -36801,7 +35850,6 @@ comment on function _ids_to_lock is 'Private: returns the live jobs, and optiona
 
 -- _live_dead_or_gone: returns the outcome for a job that was not found in history.
 --
--- Locks:  none.
 -- Raises: as _job_state.
 create or replace function _live_dead_or_gone(job_id bigint)
 returns text
@@ -36829,7 +35877,6 @@ comment on function _live_dead_or_gone is 'Private: returns the outcome for a jo
 --
 -- Locks:  the jobs and their descendants (NOWAIT), and then as _cancel_batch; none in a dry
 --         run.
--- Raises: nothing.
 -- Notes:  _lock_jobs locks in a subtransaction of its own, so a job that is then deleted has a
 --         multixact. No scan can mark the index entries of such a row as dead. Until a vacuum, the
 --         search for each batch could therefore visit the rows of all earlier batches.
@@ -36881,7 +35928,6 @@ comment on function _lock_and_cancel_batch is 'Private: calls _cancel_batch, if 
 -- _lock_jobs: locks live jobs, and optionally their descendants. Returns the ids that it locked.
 --
 -- Locks:  their rows, in the order of _subtree_ids.
--- Raises: nothing.
 -- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
 --         1. For a single tree, lock the jobs that are not running before a claim can take them.
 --            A batch does not, because two batches would each get a part of their common jobs.
@@ -36951,7 +35997,6 @@ comment on function _lock_jobs is 'Private: locks live jobs, and optionally thei
 
 -- _new_run_time: validates the arguments of reschedule and returns the time that they specify.
 --
--- Locks:  none.
 -- Raises: as _check_run_time; 22023 unless exactly one argument is given.
 create or replace function _new_run_time(run_at timestamptz, delay interval)
 returns timestamptz
@@ -36974,7 +36019,6 @@ comment on function _new_run_time is 'Private: validates the arguments of resche
 -- of their queue.
 --
 -- Locks:  rows of dead_job in id order, and then as _lock_jobs; none in a dry run.
--- Raises: nothing.
 -- Notes:  A job stores the keep_done that applies, so only a value other than its queue's is known
 --         to be its own. A changed expires_in counts from now at the earliest, so that no job
 --         expires at once. An expired job stays expired, because a watermark may have passed it.
@@ -37092,7 +36136,6 @@ comment on function _redrive_with_dependents is 'Private: redrives or replays a 
 --
 -- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
 --         _restore_cancelled_job and _review_dependents. None in a dry run.
--- Raises: nothing.
 -- Notes:  A parent is older than its children, so in id order it returns before them.
 create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)
@@ -37166,7 +36209,6 @@ comment on function _restore_batch is 'Private: restores those of the given canc
 --
 -- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
 --         _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
 --         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
 --         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
@@ -37244,8 +36286,6 @@ comment on function _set_run_time is 'Private: gives a job without a lease a new
 
 -- _still_matching: returns those of the given jobs that match a filter, sorted by id.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Lock the jobs in an earlier statement, so that the snapshot has their latest versions.
 create or replace function _still_matching(filter jsonb, ids bigint[])
 returns bigint[]
@@ -37263,7 +36303,6 @@ comment on function _still_matching is 'Private: returns those of the given jobs
 -- _try_lock_jobs: locks jobs without a subtransaction if it can, and returns whether it locked all.
 --
 -- Locks:  their rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
@@ -38303,9 +37342,6 @@ Example:
 $comment$;
 
 -- _count_declined_lock: adds one to _declined_locks.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_declined_lock()
 returns text
 language sql
@@ -38317,8 +37353,6 @@ comment on function _count_declined_lock is 'Private: adds one to _declined_lock
 -- _candidate_groups: returns the keys of the groups that may be the largest of a queue, most likely
 -- first, and whether these are all its groups.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index orders groups by size, so it combines the first keys of the queue with the 100
 --         most frequent groups of each of two samples.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
@@ -38426,8 +37460,6 @@ comment on function _candidate_groups is 'Private: returns the keys of the group
 
 -- _explain_backlog: returns how many due jobs precede a job in claim order, and the first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Stops at 1,000 jobs. Some of them may have to wait for their own group or prerequisites.
 --         Under round robin, only higher priorities are certain to precede a job with a group.
 create or replace function _explain_backlog(subject job, clock timestamptz)
@@ -38487,8 +37519,6 @@ comment on function _explain_backlog is 'Private: returns how many due jobs prec
 -- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
 -- or rate, and a live job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows the order of _next_in_groups.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
@@ -38596,8 +37626,6 @@ comment on function _explain_group is 'Private: returns what keeps a job from a 
 
 -- _explain_limits: returns the limits that a queue has reached.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows _lock_limit_usage. Between setting a limit and the next successful claim there is
 --         no throttle row, and the leases are sought among the first jobs of each lane.
 create or replace function _explain_limits(target queue, clock timestamptz)
@@ -38649,8 +37677,6 @@ comment on function _explain_limits is 'Private: returns the limits that a queue
 
 -- _explain_links: returns the child or dependency that keeps a job from running, if there is one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows _has_unmet_deps, but reads only the link to waits_for and about 1,000 others.
 create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
@@ -38718,9 +37744,6 @@ $$;
 comment on function _explain_links is 'Private: returns the child or dependency that keeps a job from running, if there is one.';
 
 -- _explain_next_in_group: returns the main reason why a group does not start its next job, if any.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _explain_next_in_group(
   queue_id bigint,
   key text,
@@ -38805,8 +37828,6 @@ comment on function _explain_next_in_group is 'Private: returns the main reason 
 -- _group_size: returns one row with the number of a group's live jobs, up to n, and how many of
 -- those are running.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads job_line backward, because the entries of finished jobs precede the others.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_size(
@@ -38843,9 +37864,6 @@ comment on function _group_size is 'Private: returns one row with the number of 
 
 -- _pending_wait: returns the wait that has neither its signal nor reached its deadline, if the job
 -- has one. sets_run_time says whether the job is due at the time that this wait chose.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
 returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
 language plpgsql
@@ -38871,7 +37889,6 @@ comment on function _pending_wait is 'Private: returns the wait that has neither
 
 -- explain_job: returns the reasons why a job is not running.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Stable, so all reasons come from one snapshot. Parking is lazy, so the reasons follow
 --         from the rules of claim and not from the job's state.
@@ -39040,7 +38057,6 @@ $comment$;
 
 -- job_links: returns the links around a job, breadth first.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null or n is not between 1 and 1000.
 create or replace function job_links(job_id bigint, n integer default 100)
 returns setof job_link
@@ -39124,7 +38140,6 @@ $comment$;
 
 -- largest_groups: returns the groups of a queue that have most jobs, and what holds each back.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null or an argument out of range.
 create or replace function largest_groups(
   queue text,
@@ -39237,8 +38252,6 @@ $comment$;
 
 -- _has_unknown_task: returns whether the last worker that claimed a job did not know its task.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The job must have no lease. After a day, _postpone retries the job instead of releasing
 --         it. A job that has reached a wait since then keeps its last error.
 --         The planner inlines this function, so the caller's settings apply.
@@ -39265,7 +38278,6 @@ comment on function _has_unknown_task is 'Private: returns whether the last work
 -- _apply_storage: makes each table and sequence logged or unlogged, as _storage_classes requires.
 --
 -- Locks:  ACCESS EXCLUSIVE on each relation that changes, until the transaction ends.
--- Raises: nothing.
 -- Notes:  Sequences come last, because ALTER TABLE also changes those of identity columns.
 --         PostgreSQL rewrites such a sequence with its count of values that need no WAL record
 --         (log_cnt), but the new WAL record does not cover them. A crash would reissue up to 32
@@ -39306,220 +38318,58 @@ $$;
 
 comment on function _apply_storage is 'Private: makes each table and sequence logged or unlogged, as _storage_classes requires.';
 
--- _expected_indexes: returns the indexes and primary keys that the release declares.
+-- _broken_indexes: returns the indexes that are missing or invalid, for doctor and pgq migrate.
 --
--- Locks:  none.
--- Raises: nothing.
--- Notes:  `make sql` generates this file from sql/tables. Do not edit it. The primary key of a
---         partitioned table stands for one key on each of its partitions.
-create or replace function _expected_indexes()
-returns table (index_name text, table_name text, kind text, definition text)
+-- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
+--         A running one has a lock on its copy, and dropping that would deadlock with it.
+--         An index of kind `history` can be missing after a successful upgrade, which does not
+--         build it; see _index_unused_history.
+create or replace function _broken_indexes()
+returns table (index_name text, table_name text, kind text, definition text, present boolean)
 language sql
-immutable
+stable
 set search_path from current
+set jit = off
 as $$
-  values
-    ('access_grant_pkey', 'access_grant', 'primary',
-      '(role, capability)'),
-    ('attempt_start_pkey', 'attempt_start', 'primary',
-      '(job_id, token)'),
-    ('attempt_start_sweep', 'attempt_start', 'plain',
-      '(sweep_at)'),
-    ('crash_count_pkey', 'crash_count', 'primary',
-      '(job_id, token)'),
-    ('crash_count_highest', 'crash_count', 'plain',
-      '(crashes)'),
-    ('custom_lease_queue', 'custom_lease', 'plain',
-      '(queue_id)'),
-    ('dead_job_pkey', 'dead_job', 'primary',
-      '(id)'),
-    ('dead_job_dead_at', 'dead_job', 'plain',
-      '(queue_id, dead_at)'),
-    ('dead_job_blocks', 'dead_job', 'plain',
-      '(queue_id, group_key) where blocks'),
-    ('dead_purge_pkey', 'dead_purge', 'primary',
-      '(job_id, redrives)'),
-    ('dead_purge_due', 'dead_purge', 'plain',
-      '(queue_id, purge_at)'),
-    ('dead_scan_pkey', 'dead_scan', 'primary',
-      '(queue_id, dead_until, writer)'),
-    ('death_count_pkey', 'death_count', 'primary',
-      '(queue, minute, xact)'),
-    ('declared_schedule_pkey', 'declared_schedule', 'primary',
-      '(schedule)'),
-    ('dedup_pkey', 'dedup', 'primary',
-      '(queue_id, key)'),
-    ('dedup_sweep', 'dedup', 'plain',
-      '(queue_id, sweep_at) where sweep_at is not null'),
-    ('discarded_job_pkey', 'discarded_job', 'primary',
-      '(job_id)'),
-    ('done_job_done_at', 'done_job', 'plain',
-      '(queue_id, done_at)'),
-    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
-      '(id, keep_until)'),
-    ('done_job_expiry_day', 'done_job_expiring', 'plain',
-      '(((keep_until at time zone ''UTC'')::date))'),
-    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
-      '(id, keep_until)'),
-    ('failure_hook_pkey', 'failure_hook', 'primary',
-      '(job_id)'),
-    ('failure_hook_sweep', 'failure_hook', 'plain',
-      '(sweep_at)'),
-    ('follow_up_pkey', 'follow_up', 'primary',
-      '(job_id, died_at)'),
-    ('follow_up_sweep', 'follow_up', 'plain',
-      '(sweep_at)'),
-    ('follow_up_letter', 'follow_up', 'plain',
-      '(letter_id) where letter_id is not null'),
-    ('follow_up_lost', 'follow_up', 'plain',
-      '(died_at) where follow_up_id is null'),
-    ('group_cursor_pkey', 'group_cursor', 'primary',
-      '(lane_id, step, writer)'),
-    ('group_setting_pkey', 'group_setting', 'primary',
-      '(queue_id, group_key)'),
-    ('group_setting_sweep', 'group_setting', 'plain',
-      '(paused_until) where group_limit is null and rate_limit is null and '
-      'rate_interval is null'),
-    ('group_sweep_pkey', 'group_sweep', 'primary',
-      '(queue_id, writer)'),
-    ('group_throttle_pkey', 'group_throttle', 'primary',
-      '(queue_id, group_key, counted_until)'),
-    ('group_throttle_sweep', 'group_throttle', 'plain',
-      '(counted_until) where isfinite(counted_until)'),
-    ('import_id_old', 'import_id', 'plain',
-      '(old_id, kind)'),
-    ('import_line_type', 'import_line', 'plain',
-      '(type)'),
-    ('imported_job_pkey', 'imported_job', 'primary',
-      '(queue_id, old_id, digest)'),
-    ('imported_job_copy', 'imported_job', 'plain',
-      '(job_id)'),
-    ('job_pkey', 'job', 'primary',
-      '(id)'),
-    ('job_claim', 'job', 'plain',
-      '(lane_id, run_at, id) where lane_id > 0'),
-    ('job_expires', 'job', 'plain',
-      '(expires_at) where expires_at is not null'),
-    ('job_line', 'job', 'plain',
-      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
-      'group_key is not null and turn <> 1'),
-    ('job_place', 'job', 'plain',
-      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
-    ('job_error_pkey', 'job_error', 'primary',
-      '(job_id, number)'),
-    ('job_error_failed_job', 'job_error', 'plain',
-      '(failed_job_id) where failed_job_id <> job_id'),
-    ('job_error_sweep', 'job_error', 'plain',
-      '(sweep_at) where sweep_at is not null'),
-    ('job_external_id_pkey', 'job_external_id', 'primary',
-      '(external_id, queue_id, number)'),
-    ('job_external_id_job', 'job_external_id', 'plain',
-      '(job_id)'),
-    ('job_external_id_sweep', 'job_external_id', 'plain',
-      '(sweep_at) where sweep_at is not null'),
-    ('job_retention_pkey', 'job_retention', 'primary',
-      '(job_id)'),
-    ('job_retention_sweep', 'job_retention', 'plain',
-      '(sweep_at)'),
-    ('job_step_pkey', 'job_step', 'primary',
-      '(job_id, depth, is_signal, name)'),
-    ('job_step_sweep', 'job_step', 'plain',
-      '(sweep_at) where sweep_at is not null'),
-    ('job_wait_pkey', 'job_wait', 'primary',
-      '(job_id, depth, name)'),
-    ('lane_id', 'lane', 'plain',
-      '(id)'),
-    ('link_of', 'link', 'unique',
-      '(job_id, (-on_id))'),
-    ('link_on', 'link', 'plain',
-      '(on_id, job_id) where on_id > 0'),
-    ('mark_pkey', 'mark', 'primary',
-      '(lane_id, seq)'),
-    ('moved_jobs_pkey', 'moved_jobs', 'primary',
-      '(last_id)'),
-    ('operator_action_pkey', 'operator_action', 'primary',
-      '(key)'),
-    ('operator_action_age', 'operator_action', 'plain',
-      '(began_at)'),
-    ('passed_over_queue', 'passed_over', 'plain',
-      '(queue_id, job_id)'),
-    ('passed_producer_pkey', 'passed_producer', 'primary',
-      '(lane_id, bucket, passed_at)'),
-    ('postponed_job_pkey', 'postponed_job', 'primary',
-      '(queue_id, group_key, run_at, job_id)'),
-    ('postponed_job_sweep', 'postponed_job', 'plain',
-      '(run_at) where isfinite(run_at)'),
-    ('pruned_pause_pkey', 'pruned_pause', 'primary',
-      '(schedule)'),
-    ('queue_pkey', 'queue', 'primary',
-      '(version)'),
-    ('queue_name', 'queue', 'unique',
-      '(name) where current'),
-    ('queue_versions', 'queue', 'plain',
-      '(id, version)'),
-    ('queue_former_name', 'queue', 'plain',
-      '(name) where not current'),
-    ('queue_dead_letter', 'queue', 'plain',
-      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
-    ('queue_minute_pkey', 'queue_minute', 'primary',
-      '(minute, queue_id, xact)'),
-    ('queue_option_pkey', 'queue_option', 'primary',
-      '(queue_id, name)'),
-    ('queue_pause_pkey', 'queue_pause', 'primary',
-      '(queue_id)'),
-    ('remote_subscription_pkey', 'remote_subscription', 'primary',
-      '(shard, pattern)'),
-    ('remote_subscription_words', 'remote_subscription', 'plain',
-      '((pattern || ''.''))'),
-    ('replacement_pkey', 'replacement', 'primary',
-      '(xact, queue_id, key, seq)'),
-    ('retry_state_pkey', 'retry_state', 'primary',
-      '(job_id)'),
-    ('retry_state_sweep', 'retry_state', 'plain',
-      '(sweep_at)'),
-    ('routine_pkey', 'routine', 'primary',
-      '(signature)'),
-    ('run_limit_pkey', 'run_limit', 'primary',
-      '(job_id, token)'),
-    ('run_limit_sweep', 'run_limit', 'plain',
-      '(sweep_at)'),
-    ('schedule_pkey', 'schedule', 'primary',
-      '(name)'),
-    ('schedule_due', 'schedule', 'plain',
-      '(queue, due_at)'),
-    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
-      '(application, digest)'),
-    ('schedule_option_pkey', 'schedule_option', 'primary',
-      '(schedule)'),
-    ('schedule_owner_pkey', 'schedule_owner', 'primary',
-      '(schedule)'),
-    ('schedule_report_pkey', 'schedule_report', 'primary',
-      '(instance)'),
-    ('step_failure_pkey', 'step_failure', 'primary',
-      '(job_id, depth, name)'),
-    ('step_failure_sweep', 'step_failure', 'plain',
-      '(sweep_at)'),
-    ('stopped_attempt_pkey', 'stopped_attempt', 'primary',
-      '(job_id, number)'),
-    ('stopping_lease_pkey', 'stopping_lease', 'primary',
-      '(job_id, token)'),
-    ('subscription_pkey', 'subscription', 'primary',
-      '(queue_id, pattern)'),
-    ('subscription_words', 'subscription', 'plain',
-      '((pattern || ''.''))'),
-    ('suspect_pkey', 'suspect', 'primary',
-      '(job_id)'),
-    ('suspect_holder', 'suspect', 'plain',
-      '(holder) where holder is not null'),
-    ('task_minute_pkey', 'task_minute', 'primary',
-      '(minute, queue_id, task, xact)'),
-    ('throttle_pkey', 'throttle', 'primary',
-      '(queue_id, seq)'),
-    ('worker_report_pkey', 'worker_report', 'primary',
-      '(instance)')
+  select case when p.relname is null then e.index_name else p.relname || '_pkey' end,
+    coalesce(p.relname, e.table_name), e.kind, e.definition, x.indisvalid is not null
+  from _expected_indexes() e
+  left join lateral (
+    select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
+    from pg_inherits h
+    where e.kind = 'primary' and h.inhparent = to_regclass(e.table_name)
+    offset 0
+  ) p on true
+  left join lateral (
+    select i.indisvalid from pg_index i
+    where i.indrelid = coalesce(p.inhrelid, to_regclass(e.table_name))
+      and case e.kind when 'primary' then i.indisprimary
+        else i.indexrelid = to_regclass(e.index_name) end
+    offset 0
+  ) x on true
+  where x.indisvalid is not true
+  union all
+  select h.index_name, h.table_name, 'history', h.definition, h.is_valid is not null
+  from _history_indexes() h
+  where h.is_valid is not true
+  union all
+  select c.relname::text, i.indrelid::regclass::text, 'leftover', null, true
+  from pg_class c
+  cross join lateral (select * from pg_index y where y.indexrelid = c.oid offset 0) i
+  where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
+    and c.relname ~ '_cc(new|old)[0-9]*$'
+    and not i.indisvalid
+    and coalesce(pg_partition_root(i.indrelid), i.indrelid) in (
+      select coalesce(pg_partition_root(t.id), t.id)
+      from _expected_indexes() e, to_regclass(e.table_name) t (id))
+    and not exists (
+      select from pg_locks l
+      where l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock'
+        and l.database = (select d.oid from pg_database d where d.datname = current_database())
+      offset 0)
 $$;
 
-comment on function _expected_indexes is 'Private: returns the indexes and primary keys that the release declares.';
+comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
 
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
 -- their hashes for doctor. It also completes the schema's comment.
@@ -39564,8 +38414,6 @@ comment on function _finish_release is 'Private: applies the recorded capabiliti
 
 -- _function_hashes: returns the signature of each function and a hash of its definition.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An application's functions are included, so that doctor can tell which ones are new.
 --         follow_rename.sql repeats the hash.
 --         For an SQL-standard body only the attributes are hashed, because its stored parse tree
@@ -39592,9 +38440,6 @@ $$;
 comment on function _function_hashes is 'Private: returns the signature of each function and a hash of its definition.';
 
 -- _has_jobs: returns whether the installation has a live, dead or retained job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_jobs()
 returns boolean
 language sql
@@ -39608,8 +38453,6 @@ comment on function _has_jobs is 'Private: returns whether the installation has 
 
 -- _index_repair: returns the statements that repair a row of _broken_indexes, in order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A statement with `blocks` changes only the catalog, but calls queue behind its request
 --         for a table lock. The others cannot run in a transaction block. A partitioned index
 --         cannot be built concurrently, but it adopts the indexes of its partitions.
@@ -39681,7 +38524,6 @@ comment on function _index_repair is 'Private: returns the statements that repai
 -- _index_unused_history: builds the missing indexes of history, if the installation has no queue.
 --
 -- Locks:  the partitions that lack their index, in SHARE mode, until the transaction ends.
--- Raises: nothing.
 -- Notes:  That lock would block the acks of a queue, and a migration cannot build an index
 --         concurrently. doctor reports the missing indexes, and pgq migrate builds them.
 create or replace function _index_unused_history()
@@ -39756,7 +38598,6 @@ $comment$;
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
 -- Locks:  as _sync_access_grants.
--- Raises: nothing.
 -- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
 --         kept, so that doctor still reports a changed function.
 create or replace function _repair()
@@ -39780,8 +38621,6 @@ comment on function _repair is 'Private: restores the privileges and records tha
 
 -- _schema_comment: returns the comment of the schema, which names the everyday functions.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The first line is the comment that prelude.sql gives a new schema. The SQL and Python
 --         references begin with the indented lines, which tools/function_order.py reads here.
 create or replace function _schema_comment()
@@ -39809,8 +38648,6 @@ comment on function _schema_comment is 'Private: returns the comment of the sche
 -- _storage_classes: returns each table and sequence, and whether it is unlogged in an installation
 -- with the given storage.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
 --         Partitions have the class of their parent. A test fails for a relation that is missing
 --         here.
@@ -40035,65 +38872,7 @@ Example:
   select pgq_sql.set_shard(0);
 $comment$;
 
--- _broken_indexes: returns the indexes that are missing or invalid, for doctor and pgq migrate.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
---         A running one has a lock on its copy, and dropping that would deadlock with it.
---         An index of kind `history` can be missing after a successful upgrade, which does not
---         build it; see _index_unused_history.
-create or replace function _broken_indexes()
-returns table (index_name text, table_name text, kind text, definition text, present boolean)
-language sql
-stable
-set search_path from current
-set jit = off
-as $$
-  select case when p.relname is null then e.index_name else p.relname || '_pkey' end,
-    coalesce(p.relname, e.table_name), e.kind, e.definition, x.indisvalid is not null
-  from _expected_indexes() e
-  left join lateral (
-    select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
-    from pg_inherits h
-    where e.kind = 'primary' and h.inhparent = to_regclass(e.table_name)
-    offset 0
-  ) p on true
-  left join lateral (
-    select i.indisvalid from pg_index i
-    where i.indrelid = coalesce(p.inhrelid, to_regclass(e.table_name))
-      and case e.kind when 'primary' then i.indisprimary
-        else i.indexrelid = to_regclass(e.index_name) end
-    offset 0
-  ) x on true
-  where x.indisvalid is not true
-  union all
-  select h.index_name, h.table_name, 'history', h.definition, h.is_valid is not null
-  from _history_indexes() h
-  where h.is_valid is not true
-  union all
-  select c.relname::text, i.indrelid::regclass::text, 'leftover', null, true
-  from pg_class c
-  cross join lateral (select * from pg_index y where y.indexrelid = c.oid offset 0) i
-  where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
-    and c.relname ~ '_cc(new|old)[0-9]*$'
-    and not i.indisvalid
-    and coalesce(pg_partition_root(i.indrelid), i.indrelid) in (
-      select coalesce(pg_partition_root(t.id), t.id)
-      from _expected_indexes() e, to_regclass(e.table_name) t (id))
-    and not exists (
-      select from pg_locks l
-      where l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock'
-        and l.database = (select d.oid from pg_database d where d.datname = current_database())
-      offset 0)
-$$;
-
-comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
-
 -- _installation_findings: returns the findings of doctor that _repair fixes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _installation_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -40130,9 +38909,6 @@ $$;
 comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
 
 -- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _storage_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -40342,9 +39118,6 @@ $$;
 comment on function _apply_import is 'Private: imports and deletes the rows of import_line. Returns the result of import_jobs.';
 
 -- _begin_move: makes _is_moving true until the transaction ends.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _begin_move()
 returns text
 language sql
@@ -40355,7 +39128,6 @@ comment on function _begin_move is 'Private: makes _is_moving true until the tra
 
 -- _check_import: checks that the records of an import are complete and consistent with each other.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_import()
 returns void
@@ -40490,7 +39262,6 @@ comment on function _check_move is 'Private: returns the ids of queues that can 
 
 -- _check_record: validates the fields of one export record; see _record_fields.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion.
 create or replace function _check_record(type text, fields jsonb, known text[], required text[])
 returns void
@@ -40627,7 +39398,6 @@ comment on function _check_record is 'Private: validates the fields of one expor
 
 -- _check_schedule_record: validates the fields of a schedule in an export.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion; JQ005 for an unknown option.
 -- Notes:  An UPDATE of the view schedules can store any positive interval and misfire_window.
 create or replace function _check_schedule_record(fields jsonb)
@@ -40662,7 +39432,6 @@ comment on function _check_schedule_record is 'Private: validates the fields of 
 
 -- _check_step_record: validates the export record of a step, wait or signal.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion.
 -- Notes:  The limits for all rows of a job are not checked, because a stored job can exceed them;
 --         see _insert_step and _forward_steps.
@@ -40790,7 +39559,6 @@ comment on function _delete_moved_queues is 'Private: drops one of the two copie
 -- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
 --
 -- Locks:  as unschedule; the rows of schedule_declaration.
--- Raises: nothing.
 -- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
 create or replace function _delete_moved_schedules(queues text[])
 returns void
@@ -40817,7 +39585,6 @@ comment on function _delete_moved_schedules is 'Private: deletes the schedules o
 
 -- _export_records: returns the records of the given queues, without the header and the end record.
 --
--- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
 --         So are those of their follow-up queues, without which follow-up jobs would be lost.
@@ -41093,8 +39860,6 @@ comment on function _export_records is 'Private: returns the records of the give
 
 -- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
 --         next tick.
 create or replace function _export_schedules(queues text[])
@@ -41127,8 +39892,6 @@ comment on function _export_schedules is 'Private: returns the schedules of queu
 
 -- _exported_jobs: returns the live, dead and unexpired done jobs of the given queues.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  outcome is null unless the job is done. The export finds the side rows of a queue through
 --         these ids, because those tables have no index by queue.
 create or replace function _exported_jobs(queue_ids bigint[], clock timestamptz)
@@ -41163,8 +39926,6 @@ comment on function _exported_jobs is 'Private: returns the live, dead and unexp
 
 -- _exported_schedules: returns the schedules of the given queues, with their options.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A schedule survives the drop of its queue, so the queue need not be current.
 create or replace function _exported_schedules(queue_ids bigint[])
 returns table (stored schedule, options jsonb)
@@ -41188,9 +39949,6 @@ comment on function _exported_schedules is 'Private: returns the schedules of th
 
 -- _follow_up_queues: returns the ids of the queues that the on_failure of an exported job, dead
 -- letter or schedule names.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_queues(queue_ids bigint[], clock timestamptz)
 returns bigint[]
 language plpgsql
@@ -41228,7 +39986,6 @@ comment on function _follow_up_queues is 'Private: returns the ids of the queues
 -- _import_expired_leases: gives the imported expired leases the time at which they ended.
 --
 -- Locks:  none. The import has inserted the rows that it changes.
--- Raises: nothing.
 -- Notes:  The export has that time in the job's last error record. This function deletes the entry,
 --         because the sweep that recovers the lease adds it. Without such a record, the lease ends
 --         at the import. The export does not have the start of the attempt.
@@ -41416,9 +40173,6 @@ $$;
 comment on function _import_keys is 'Private: assigns the dedup keys of an import to their jobs.';
 
 -- _import_lines_read: returns how many lines of an unfinished import this transaction has read.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _import_lines_read()
 returns bigint
 language sql
@@ -41430,7 +40184,6 @@ comment on function _import_lines_read is 'Private: returns how many lines of an
 -- _import_live_jobs: inserts the live jobs of an import. Returns the number of leases it released.
 --
 -- Locks:  the import lock of each existing queue, shared; as _register_producer.
--- Raises: nothing.
 -- Notes:  No job may lie below a watermark. Those of a new queue start at its created_at, so its
 --         jobs keep their run times. In an existing queue, earlier run times move to just after
 --         the registration, a microsecond apart. Such a job keeps its group position, as in
@@ -41697,9 +40450,6 @@ $$;
 comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
 
 -- _imported_id: returns the id that the running import has assigned to an id of the export.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _imported_id(old_id bigint, kind text default 'job')
 returns bigint
 language sql
@@ -41713,9 +40463,6 @@ $$;
 comment on function _imported_id is 'Private: returns the id that the running import has assigned to an id of the export.';
 
 -- _imported_job: converts the record of a live job to a row of job, with the ids of this database.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _imported_job(fields jsonb, queue_id bigint)
 returns job
 language plpgsql
@@ -41741,8 +40488,6 @@ comment on function _imported_job is 'Private: converts the record of a live job
 
 -- _is_moving: returns whether the transaction is part of a move between shards.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _check_move writes the setting. It is no option of export_jobs, because the previous
 --         package may run the move.
 create or replace function _is_moving()
@@ -41755,8 +40500,6 @@ comment on function _is_moving is 'Private: returns whether the transaction is p
 
 -- _job_digest: returns a hash by which a move recognizes a job that it has copied.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id is not enough, because a replacement keeps it. Only a job with a dedup key can be
 --         replaced, and a debounce keeps enqueued_at too. A job keeps its hash when it dies.
 --         The router stores these hashes until a move has ended, so later releases must compute the
@@ -41781,8 +40524,6 @@ comment on function _job_digest is 'Private: returns a hash by which a move reco
 
 -- _jobs_to_import: returns the key in imported_job of each job of the running import.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id is not enough, because another database uses the same ids. The digest covers no
 --         state, so it is the same in a later export. It is stored, so later releases must compute
 --         the same values.
@@ -41805,9 +40546,6 @@ $$;
 comment on function _jobs_to_import is 'Private: returns the key in imported_job of each job of the running import.';
 
 -- _json_field: returns an object with one field, or an empty object if the value is SQL null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _json_field(name text, value jsonb)
 returns jsonb
 language sql
@@ -41819,7 +40557,6 @@ comment on function _json_field is 'Private: returns an object with one field, o
 -- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
 --
 -- Locks:  the rows of schedule, dead_job and job.
--- Raises: nothing.
 -- Notes:  A tick that fired after this call would be missing from the copy.
 --         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
@@ -41859,9 +40596,6 @@ $$;
 comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
 
 -- _queue_of_job: returns the queue id of a live or dead job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_of_job(job_id bigint)
 returns bigint
 language sql
@@ -41877,7 +40611,6 @@ comment on function _queue_of_job is 'Private: returns the queue id of a live or
 
 -- _queues_to_export: returns the ids of the named queues and of those with their dead letters.
 --
--- Locks:  none.
 -- Raises: as _find_queue; JQ004 if a dead-letter queue that is not named also has other jobs.
 -- Notes:  An export has whole queues. The letters of other queues would be in the export of each of
 --         them, and so be imported twice.
@@ -41933,7 +40666,6 @@ comment on function _queues_to_export is 'Private: returns the ids of the named 
 
 -- _record_fields: returns the known and the required fields of a type of export record.
 --
--- Locks:  none.
 -- Raises: 22023 for an unknown type.
 -- Notes:  The fields are the columns of a table, so that a new column cannot be lost in an export.
 create or replace function _record_fields(type text, out known text[], out required text[])
@@ -41995,7 +40727,6 @@ comment on function _record_fields is 'Private: returns the known and the requir
 -- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
 --
 -- Locks:  the rows of moved_jobs. The caller has called _lock_queue_table.
--- Raises: nothing.
 create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
 returns void
 language plpgsql
@@ -42018,9 +40749,6 @@ $$;
 comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
 
 -- _set_import_lines_read: sets the result of _import_lines_read.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_import_lines_read(n bigint)
 returns text
 language sql
@@ -42032,8 +40760,6 @@ comment on function _set_import_lines_read is 'Private: sets the result of _impo
 -- _skip_stored_jobs: removes from an import the jobs that their queue still has or that an earlier
 -- import has added, and returns their number.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
@@ -42132,8 +40858,6 @@ comment on function _skip_stored_jobs is 'Private: removes from an import the jo
 -- _steps_digest: returns a hash of a job's steps, failures, waits, signals and own retries, or 0
 -- without any.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Values are left out, because they never change. As with _job_digest, later releases must
 --         compute the same hashes.
 create or replace function _steps_digest(job_id bigint)
@@ -42167,8 +40891,6 @@ comment on function _steps_digest is 'Private: returns a hash of a job''s steps,
 
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers add JSON columns with _json_field, which preserves the JSON nulls in them.
 create or replace function _to_record(type text, queue text, columns jsonb)
 returns jsonb
@@ -42182,9 +40904,6 @@ comment on function _to_record is 'Private: converts a row to an export record, 
 
 -- _with_letter_queues: returns the given queues and, recursively, every dead-letter queue that they
 -- have had.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _with_letter_queues(queue_ids bigint[])
 returns bigint[]
 language plpgsql
@@ -42212,7 +40931,6 @@ comment on function _with_letter_queues is 'Private: returns the given queues an
 
 -- export_jobs: returns queues and their jobs as JSON Lines.
 --
--- Locks:  none.
 -- Raises: as _queues_to_export, _check_options and _export_records.
 -- Notes:  Stable, so all its statements use the snapshot of the call.
 create or replace function export_jobs(queues text[] default null, options jsonb default '{}')
@@ -42380,9 +41098,6 @@ Example:
 $comment$;
 
 -- job_moved_to: returns the shard to which a job has moved.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function job_moved_to(job_id bigint)
 returns integer
 language plpgsql
@@ -42415,8 +41130,6 @@ $comment$;
 -- _advance_sweep_cursor: records where the next sweep starts, and returns whether any queue may
 -- still have work.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
 create or replace function _advance_sweep_cursor(
   visited bigint[],
@@ -42475,9 +41188,6 @@ $$;
 comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
 -- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false, and maintenance due.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _clear_unfinished_maintenance(queue_id bigint)
 returns text
 language sql
@@ -42487,9 +41197,6 @@ return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
 comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
 
 -- _sweep_locks_tried: returns how many sweep locks this transaction has tried to keep.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_locks_tried()
 returns integer
 language sql
@@ -42502,7 +41209,6 @@ comment on function _sweep_locks_tried is 'Private: returns how many sweep locks
 -- returns their number.
 --
 -- Locks:  as _add_to_series and _dead_letter_jobs. The caller has locked the job rows.
--- Raises: nothing.
 create or replace function _dead_letter_expired(ids bigint[])
 returns bigint
 language plpgsql
@@ -42532,9 +41238,6 @@ comment on function _dead_letter_expired is 'Private: dead-letters as many of th
 
 -- _defers_maintenance: returns whether the current claim has the option defer_maintenance. Such a
 -- claim runs maintenance only if its session has not yet swept the queue in the current second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _defers_maintenance()
 returns boolean
 language sql
@@ -42576,7 +41279,6 @@ comment on function _exhaustion_errors is 'Private: returns the errors of jobs t
 -- number. It runs at least one batch.
 --
 -- Locks:  as _expire_oldest_jobs.
--- Raises: nothing.
 create or replace function _expire_in_batches(n integer, max_batches integer)
 returns bigint
 language plpgsql
@@ -42606,7 +41308,6 @@ comment on function _expire_in_batches is 'Private: dead-letters expired jobs of
 -- _expire_in_queue: dead-letters up to n expired jobs for one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
--- Raises: nothing.
 -- Notes:  `whole` is true for sweep_queue, which expires only the queue's own jobs and can search
 --         all of each lane. A claim also expires jobs of other queues.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
@@ -42705,7 +41406,6 @@ comment on function _expire_in_queue is 'Private: dead-letters up to n expired j
 -- _expire_oldest_jobs: dead-letters up to n expired jobs of any queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
--- Raises: nothing.
 create or replace function _expire_oldest_jobs(n integer)
 returns bigint
 language plpgsql
@@ -42732,9 +41432,6 @@ comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expire
 
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane. Round robin can add up to 10 * n others.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expired_leases_past_head(
   lane_id bigint,
   head timestamptz,
@@ -42796,9 +41493,6 @@ comment on function _expired_leases_past_head is 'Private: returns the expired l
 
 -- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
 -- those of the queue itself, and those that become its dead letters.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expires_for(queue_id bigint, lane_id bigint)
 returns boolean
 language plpgsql
@@ -42821,8 +41515,6 @@ comment on function _expires_for is 'Private: returns whether the claims of a qu
 -- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
 -- -infinity if it has not, or if the clock was set back.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
 --         therefore continues from this time, less _expiry_overlap.
 create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
@@ -42838,9 +41530,6 @@ comment on function _expiry_checked_at is 'Private: returns when this session la
 
 -- _expiry_overlap: how far before _expiry_checked_at a search for expired jobs starts, to find the
 -- jobs of producers that were still open then.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expiry_overlap()
 returns interval
 language sql
@@ -42853,7 +41542,6 @@ comment on function _expiry_overlap is 'Private: how far before _expiry_checked_
 -- another session is maintaining the queue or has just done so.
 --
 -- Locks:  as _try_sweep_lock. That lock makes other claims leave the maintenance to this one.
--- Raises: nothing.
 -- Notes:  The planner settings are those of the caller. _set_next_maintenance needs
 --         extra_float_digits.
 create or replace function _is_maintained_by_others(queue_id bigint)
@@ -42902,9 +41590,6 @@ $$;
 comment on function _is_maintained_by_others is 'Private: returns whether a claim can skip the maintenance that is due, because another session is maintaining the queue or has just done so.';
 
 -- _jobs_checked_past_head: how many jobs from a lane's head a claim checks for expired leases.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_checked_past_head()
 returns integer
 language sql
@@ -42917,7 +41602,6 @@ comment on function _jobs_checked_past_head is 'Private: how many jobs from a la
 -- past its head. It returns their ids by kind, with null for a kind that has none.
 --
 -- Locks:  the job rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, unless
 --         _is_refunded holds, and otherwise `retryable`.
 --         A `late` job has no lease, and was committed after the head had passed it.
@@ -43017,7 +41701,6 @@ comment on function _lock_recoverable_jobs is 'Private: locks the jobs of a lane
 -- may proceed.
 --
 -- Locks:  as _run_maintenance_steps.
--- Raises: nothing.
 -- Notes:  Call it if _claim_must_maintain. _set_next_maintenance needs extra_float_digits.
 create or replace function _maintain_for_claim(queue_id bigint)
 returns boolean
@@ -43084,9 +41767,6 @@ comment on function _maintain_for_claim is 'Private: runs the bounded maintenanc
 
 -- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
 -- null if it has not.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_failed_at(queue_id bigint)
 returns timestamptz
 language sql
@@ -43098,9 +41778,6 @@ comment on function _maintenance_failed_at is 'Private: returns when the mainten
 
 -- _maintenance_interval: the seconds for which a session's claims skip maintenance after they have
 -- run it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_interval()
 returns double precision
 language sql
@@ -43112,8 +41789,6 @@ comment on function _maintenance_interval is 'Private: the seconds for which a s
 -- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
 -- time is negated while work is left, and is 0 before the first maintenance.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The value is a session setting, so the check accesses no table.
 create or replace function _next_maintenance_at(queue_id bigint)
 returns double precision
@@ -43128,8 +41803,6 @@ comment on function _next_maintenance_at is 'Private: returns when this session 
 -- _maintenance_is_pausing: returns whether this session puts off the unfinished maintenance of a
 -- queue, so that due jobs can run.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without a due job the pause ends at once, because maintenance may make jobs ready.
 create or replace function _maintenance_is_pausing(queue_id bigint)
 returns boolean
@@ -43166,8 +41839,6 @@ comment on function _maintenance_is_pausing is 'Private: returns whether this se
 
 -- _max_maintenance_pause: the seconds for which claims may put off maintenance that has left work.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Expired leases and schedules wait for the pause too.
 create or replace function _max_maintenance_pause()
 returns double precision
@@ -43181,7 +41852,6 @@ comment on function _max_maintenance_pause is 'Private: the seconds for which cl
 -- to recover. With a null position, that sweep starts at the tail.
 --
 -- Locks:  the cursor's previous row (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
 returns void
 language plpgsql
@@ -43211,8 +41881,6 @@ comment on function _move_recovery_cursor is 'Private: records the position from
 -- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
 -- has reached the highest.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
 create or replace function _next_queues(after bigint, n bigint)
 returns bigint[]
@@ -43252,9 +41920,6 @@ $$;
 comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
 
 -- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -43309,7 +41974,6 @@ comment on function _nothing_to_sweep is 'Private: returns true only if a queue 
 -- sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.
 --
 -- Locks:  as _park_blocked_groups, up to max_batches times, and _advance_heads.
--- Raises: nothing.
 -- Notes:  Claims park too, but a consumer that is busy, or stops at an empty claim, may make too
 --         few of them to keep up. One queue may use all the rows of the call, because no job behind
 --         a backlog runs until all of it is parked.
@@ -43359,9 +42023,6 @@ $$;
 comment on function _park_backlogs is 'Private: parks the backlogs of blocked groups that hide other jobs in these queues, for sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.';
 
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
 returns text
 language sql
@@ -43372,9 +42033,6 @@ return set_config(_setting_name('expiry') || '_' || queue_id::text,
 comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
 
 -- _record_maintenance_failure: records when the maintenance of a queue failed in this session.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
 returns text
 language sql
@@ -43385,9 +42043,6 @@ return set_config(
 comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
 -- _record_side_row_sweep: makes _side_rows_are_swept true for the rest of the minute.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_side_row_sweep(clock timestamptz)
 returns text
 language sql
@@ -43401,7 +42056,6 @@ comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swe
 -- outage, and passes the count of crashes and the state as a suspect on to the next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
--- Raises: nothing.
 -- Notes:  The new rows of crash_count apply only after the requeue, so _sweep_crash_counts must not
 --         run in between. The caller has already added the attempts to job_error.
 create or replace function _record_stopped_attempts(job_ids bigint[])
@@ -43461,9 +42115,6 @@ $$;
 comment on function _record_stopped_attempts is 'Private: records that the leases of these jobs have expired in a stop or an outage, and passes the count of crashes and the state as a suspect on to the next attempts.';
 
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_sweep(unfinished boolean default false)
 returns bigint
 language sql
@@ -43481,7 +42132,6 @@ comment on function _record_sweep is 'Private: records that a sweep starts now, 
 --
 -- Locks:  as _bucket_is_free; the rows of passed_producer and of the jobs (SKIP LOCKED); as
 --         _requeue_swept_jobs.
--- Raises: nothing.
 -- Notes:  _sweep_lane finds these jobs too, but it starts at the tail and pauses after a slow
 --         search. This search starts at the producer's bucket and is not repeated, so it needs no
 --         pause.
@@ -43548,7 +42198,6 @@ comment on function _recover_late_jobs is 'Private: recovers up to n jobs that t
 -- of each kind and returns the number of jobs repaired.
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
--- Raises: nothing.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -43682,7 +42331,6 @@ comment on function _repair_job_links is 'Private: removes stale links and repai
 --
 -- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
 --         The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  failed has the ids of the expired leases that use their attempts, in ascending order, and
 --         errors has their errors. The other retryable jobs are changed as by release_many.
 create or replace function _requeue_swept_jobs(
@@ -43883,8 +42531,6 @@ comment on function _run_maintenance_steps is 'Private: advances a queue''s head
 
 -- _select_queues_to_sweep: returns the ids of the queues that sweep(n) visits, in order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A pass visits all queues in id order, and can take several calls. earlier_work_left means
 --         that an earlier call of this pass left work which this call may not reach.
 create or replace function _select_queues_to_sweep(
@@ -43917,9 +42563,6 @@ $$;
 comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
 
 -- _set_deferred_maintenance: sets what _defers_maintenance returns.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_deferred_maintenance(defers boolean)
 returns text
 language sql
@@ -43930,8 +42573,6 @@ comment on function _set_deferred_maintenance is 'Private: sets what _defers_mai
 
 -- _set_next_maintenance: sets the time that _next_maintenance_at returns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The caller sets extra_float_digits, so that the stored text is exact.
 create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
 returns text
@@ -43942,9 +42583,6 @@ return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::t
 comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
 
 -- _set_sweep_position: stores what _sweep_position returns.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_sweep_position(after_id bigint, work_left boolean)
 returns void
 language plpgsql
@@ -43961,9 +42599,6 @@ comment on function _set_sweep_position is 'Private: stores what _sweep_position
 
 -- _side_rows_are_swept: returns whether a claim of this session has finished _sweep_side_rows in
 -- the current minute.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _side_rows_are_swept(clock timestamptz)
 returns boolean
 language sql
@@ -43977,7 +42612,6 @@ comment on function _side_rows_are_swept is 'Private: returns whether a claim of
 --
 -- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue, _sweep_side_rows and
 --         _trim_unswept_history.
--- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -44039,7 +42673,6 @@ comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and re
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
--- Raises: nothing.
 -- Notes:  Such jobs come from producers that committed after drop_queue.
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
@@ -44189,7 +42822,6 @@ comment on function _sweep_lane is 'Private: recovers a lane''s expired leases a
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
 -- Locks:  as _recover_late_jobs and _sweep_lane.
--- Raises: nothing.
 -- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
 --         down until the call's budget is spent. n limits the jobs of each lane.
 create or replace function _sweep_lanes(
@@ -44257,9 +42889,6 @@ comment on function _sweep_lanes is 'Private: recovers expired leases and late c
 
 -- _sweep_position: returns the queue after which the next sweep starts, and whether a task has left
 -- work in the current pass over the queues.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_position(out after_id bigint, out work_left boolean)
 language plpgsql
 stable
@@ -44277,7 +42906,6 @@ comment on function _sweep_position is 'Private: returns the queue after which t
 -- for each task.
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
--- Raises: nothing.
 -- Notes:  n and the call's budget (_budget) limit each task. `whole` is true for sweep and
 --         sweep_queue, and false for a claim.
 create or replace function _sweep_queue(
@@ -44349,7 +42977,6 @@ comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs
 -- queue in which a task reached its limit, if any.
 --
 -- Locks:  as _sweep_whole_queue and _sweep_dropped_queue.
--- Raises: nothing.
 create or replace function _sweep_queues(
   ids bigint[],
   n integer,
@@ -44409,7 +43036,6 @@ comment on function _sweep_queues is 'Private: sweeps these queues for sweep(n).
 --
 -- Locks:  as _remove_drained_lanes, _advance_heads and _sweep_queue; tries table queue if the
 --         queue's pause has reached its end.
--- Raises: nothing.
 create or replace function _sweep_whole_queue(
   queue_id bigint,
   n integer,
@@ -44455,7 +43081,6 @@ comment on function _sweep_whole_queue is 'Private: runs the steps that sweep an
 --
 -- Locks:  tries an advisory lock on (queue, second), so a long transaction blocks sweeps only for
 --         that second. A transaction keeps its first 16 such locks and only tests later ones.
--- Raises: nothing.
 -- Notes:  The lock only saves work. Concurrent sweeps skip each other's rows.
 --         _is_maintained_by_others passes negative numbers, which stand for shorter intervals.
 create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)
@@ -44706,9 +43331,6 @@ Example:
 $comment$;
 
 -- _count_sweep_lock: adds one to _sweep_locks_tried.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_sweep_lock()
 returns text
 language sql
@@ -44719,8 +43341,6 @@ comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_trie
 
 -- _sweep_second: returns the second of Unix time to which a claim's sweep belongs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each second begins one interval early, so that schedules fire on time.
 create or replace function _sweep_second(unix_time double precision)
 returns double precision
@@ -44732,8 +43352,6 @@ comment on function _sweep_second is 'Private: returns the second of Unix time t
 
 -- _maintenance_is_due: returns whether this session's next maintenance of a queue is due.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
 --         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
 create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
@@ -44746,9 +43364,6 @@ return width_bucket(
 comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
 -- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
 language sql
@@ -44759,9 +43374,6 @@ comment on function _maintenance_is_unfinished is 'Private: returns whether this
 
 -- _sweep_is_done: returns whether this session has finished the maintenance of a queue in the
 -- current second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
 returns boolean
 language sql
@@ -44772,8 +43384,6 @@ comment on function _sweep_is_done is 'Private: returns whether this session has
 
 -- _claim_must_maintain: returns whether a claim maintains its queue, unless another session does.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `defers` is the option defer_maintenance. It skips the maintenance between the sweeps of
 --         two seconds, which only advances the heads.
 create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
@@ -44787,8 +43397,6 @@ comment on function _claim_must_maintain is 'Private: returns whether a claim ma
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _backlog_hint(queue_id bigint, usual text)
 returns setof text
@@ -44813,9 +43421,6 @@ $$;
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
 
 -- _crash_findings: returns doctor's findings about jobs that keep crashing.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _crash_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -44847,8 +43452,6 @@ comment on function _crash_findings is 'Private: returns doctor''s findings abou
 
 -- _death_findings: returns doctor's findings about jobs that died of expired leases.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the last 100 dead jobs of each queue.
 create or replace function _death_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -44892,8 +43495,6 @@ comment on function _death_findings is 'Private: returns doctor''s findings abou
 -- _ended_by_lease: returns 'expiry' or 'max_run_time' if an attempt with this error ended with its
 -- lease, and otherwise null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead job keeps no other record of this. _expiry_errors and _fatal_crash_error write
 --         these errors.
 create or replace function _ended_by_lease(error text)
@@ -44909,8 +43510,6 @@ comment on function _ended_by_lease is 'Private: returns ''expiry'' or ''max_run
 
 -- _expired_lease_hint: returns the start of doctor's advice for a job whose leases keep expiring.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The database cannot tell a crash from a run that outlasts its lease, so this names both.
 create or replace function _expired_lease_hint()
 returns text
@@ -44924,9 +43523,6 @@ comment on function _expired_lease_hint is 'Private: returns the start of doctor
 
 -- _failure_threshold: returns the number of attempts from which doctor reports that a job keeps
 -- failing.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failure_threshold()
 returns integer
 language sql
@@ -44936,9 +43532,6 @@ return 3;
 comment on function _failure_threshold is 'Private: returns the number of attempts from which doctor reports that a job keeps failing.';
 
 -- _follow_up_findings: returns the findings of doctor about on_failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -44984,8 +43577,6 @@ comment on function _follow_up_findings is 'Private: returns the findings of doc
 
 -- _sharing_declaration: returns the words that begin the comment of a shared schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  prelude.sql and remove.sql repeat the words, because they run while this function
 --         does not exist.
 create or replace function _sharing_declaration()
@@ -44999,8 +43590,6 @@ comment on function _sharing_declaration is 'Private: returns the words that beg
 -- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
 -- state. Running, scheduled and suspended jobs do not count.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It skips at most 100 jobs that do not count in each state.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_backlog(
@@ -45056,9 +43645,6 @@ comment on function _group_backlog is 'Private: returns when the waiting jobs of
 
 -- _group_findings: returns doctor's findings about groups that are paused without end, or have more
 -- jobs than their rate allows in an hour.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -45143,8 +43729,6 @@ comment on function _group_findings is 'Private: returns doctor''s findings abou
 -- _parked_groups: returns the groups of a queue in which jobs wait for a slot. since is when the
 -- first of these jobs was due.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only parked jobs count, because the others are ready and belong to the ordinary backlog.
 --         It reads the first n and the last 1,000 of each lane's parked and suspended jobs. Paused
 --         and exhausted groups have their own findings.
@@ -45183,8 +43767,6 @@ comment on function _parked_groups is 'Private: returns the groups of a queue in
 -- _has_evidence_of_claims: returns one row, which is true if a consumer has claimed from the queue
 -- since the given time, even one that does not call report_worker.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
@@ -45238,8 +43820,6 @@ comment on function _has_evidence_of_claims is 'Private: returns one row, which 
 -- _held_groups: returns the groups of a queue whose jobs have waited for 15 minutes while failing
 -- jobs held all their slots. job_id is the one that began to fail last.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It examines up to 10 slots of each group that _parked_groups finds.
 create or replace function _held_groups(target queue, clock timestamptz)
 returns table (key text, job_id bigint, duration interval)
@@ -45295,7 +43875,6 @@ comment on function _held_groups is 'Private: returns the groups of a queue whos
 -- _history_findings: returns doctor's finding about expired history that nobody sweeps.
 --
 -- Locks:  reads the history tables, but only if no sweep has started for an hour.
--- Raises: nothing.
 -- Notes:  Reads the two ends of one index per partition.
 create or replace function _history_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -45327,9 +43906,6 @@ $$;
 comment on function _history_findings is 'Private: returns doctor''s finding about expired history that nobody sweeps.';
 
 -- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -45411,8 +43987,6 @@ comment on function _index_findings is 'Private: returns doctor''s findings abou
 -- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
 -- and failing jobs and steps.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
 --         first due jobs and the first scheduled ones, where retried jobs wait. A retry
 --         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.
@@ -45538,9 +44112,6 @@ comment on function _job_findings is 'Private: returns doctor''s findings about 
 
 -- _lane_sample_size: returns how many due jobs of a lane, and how many scheduled ones, doctor and
 -- stall_metrics examine.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lane_sample_size()
 returns integer
 language sql
@@ -45552,8 +44123,6 @@ comment on function _lane_sample_size is 'Private: returns how many due jobs of 
 -- _latest_failures: returns the last n entries of a job's error history, without the attempts that
 -- were killed after announce_stop.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _latest_failures(id bigint, n integer)
 returns table (number bigint, failed_at timestamptz)
@@ -45572,9 +44141,6 @@ comment on function _latest_failures is 'Private: returns the last n entries of 
 
 -- _mean_failed_seconds: returns the lowest possible mean time of a minute's failed runs, or null if
 -- none failed. It assumes that every other run took as long as the longest one.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _mean_failed_seconds(m task_minute)
 returns double precision
 language sql
@@ -45585,8 +44151,6 @@ comment on function _mean_failed_seconds is 'Private: returns the lowest possibl
 
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The dashboard turns this filter into a link.
 create or replace function _listing_hint(filter jsonb)
 returns text
@@ -45599,8 +44163,6 @@ comment on function _listing_hint is 'Private: returns the end of a hint, which 
 -- _notify_findings: returns doctor's finding about sessions that keep waiting for the lock of
 -- NOTIFY.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each wait is short, and the server keeps no record of it, so only repeated samples show
 --         that contention lasts. They span more time than consumers need to follow wait_advice.
 create or replace function _notify_findings()
@@ -45655,8 +44217,6 @@ comment on function _notify_findings is 'Private: returns doctor''s finding abou
 
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  PostgreSQL does not record when it assigned an id, but the time series does. The result
 --         is the age of an id from at least five minutes ago, or 100,000 if there is no such id.
 create or replace function _old_xid_age(clock timestamptz)
@@ -45683,9 +44243,6 @@ $$;
 comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
 
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -45789,8 +44346,6 @@ comment on function _queue_findings is 'Private: returns doctor''s findings abou
 -- _reader_findings: returns a finding of doctor for each role that can read payloads without the
 -- capability observer or admin.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Backups and monitoring need such access, so the severity fails no deployment. Besides a
 --         grant, it can come from a default privilege or from pg_read_all_data.
 create or replace function _reader_findings()
@@ -45857,8 +44412,6 @@ comment on function _reader_findings is 'Private: returns a finding of doctor fo
 
 -- _recent_death_findings: returns doctor's findings about queues whose jobs are dying now.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  death_count has a few rows for each queue, and includes the dead letters that a consumer
 --         has already taken.
 create or replace function _recent_death_findings()
@@ -45893,9 +44446,6 @@ comment on function _recent_death_findings is 'Private: returns doctor''s findin
 
 -- _recent_outcomes: returns how many attempts in a queue the workers have reported as completed and
 -- as retried, in the last `minutes` minutes including the current one.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _recent_outcomes(
   queue_id bigint,
   minutes integer,
@@ -45926,8 +44476,6 @@ comment on function _recent_outcomes is 'Private: returns how many attempts in a
 
 -- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -45992,9 +44540,6 @@ $$;
 comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
 
 -- _schedule_findings: returns the findings of doctor about schedules.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -46127,8 +44672,6 @@ comment on function _schedule_findings is 'Private: returns the findings of doct
 -- _skipping_schedules: returns the schedules that have skipped their last three ticks, and have not
 -- enqueued a job for a minute.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The ticks since the last run are computed, because a schedule stores only its last skip.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _skipping_schedules(clock timestamptz)
@@ -46151,8 +44694,6 @@ comment on function _skipping_schedules is 'Private: returns the schedules that 
 -- _slowly_failing_jobs: returns the running and retrying jobs that keep failing after long
 -- attempts. run_time is that of the last failed attempt, and duration is the time since the first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
 --         Attempts that were killed after announce_stop do not count as failed.
 create or replace function _slowly_failing_jobs(clock timestamptz)
@@ -46256,8 +44797,6 @@ comment on function _slowly_failing_jobs is 'Private: returns the running and re
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every role sees the transaction ids of a session, but not when its transaction began.
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -46345,9 +44884,6 @@ comment on function _snapshot_findings is 'Private: returns doctor''s findings a
 
 -- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
 -- failing jobs that hold groups or slots, and schedules that skip their ticks.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _stall_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -46439,8 +44975,6 @@ comment on function _stall_findings is 'Private: returns doctor''s findings abou
 
 -- _step_findings: returns doctor's findings about queues whose steps keep using their own attempts.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a job is not `retrying`, so _retry_findings omits it. This function examines the
 --         given jobs, so that it needs no scan besides those of _job_findings.
 create or replace function _step_findings(ids bigint[])
@@ -46489,8 +45023,6 @@ comment on function _step_findings is 'Private: returns doctor''s findings about
 
 -- _waiting_groups: returns the keys of the groups whose jobs may be waiting for a pause or a rate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A group that a claim has held has a postponed job, and the jobs of the others are still
 --         due in their lanes. It reads 10,000 groups of the first kind, and 1,000 jobs of each
 --         lane. A paused group without jobs costs nothing.
@@ -46532,7 +45064,6 @@ comment on function _waiting_groups is 'Private: returns the keys of the groups 
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
--- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
 --         jobs must be waiting for the worker. Only the time up to its last report counts, because
 --         reports can be an hour apart.
@@ -46636,8 +45167,6 @@ comment on function _worker_findings is 'Private: returns doctor''s findings abo
 
 -- crashing_jobs: returns the live jobs that keep crashing.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text.
 create or replace function crashing_jobs()
 returns table (queue text, task text, job_id bigint, crashes integer)
@@ -46694,7 +45223,6 @@ $comment$;
 -- doctor: reports current and impending problems, each with a remedy.
 --
 -- Locks:  as _worker_findings and _history_findings.
--- Raises: nothing.
 -- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
 --         finding needs a row in docs/reference/findings.md, and a test.
 create or replace function doctor()
@@ -46770,8 +45298,6 @@ $comment$;
 
 -- queue_metrics: returns the figures of all queues that a metrics exporter needs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text.
 create or replace function queue_metrics()
 returns table (
@@ -46867,8 +45393,6 @@ $comment$;
 
 -- stall_metrics: returns how long each kind of stall has lasted in each queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text. It looks for
 --         unknown tasks in the same jobs as _job_findings.
 create or replace function stall_metrics()
@@ -46933,9 +45457,6 @@ Example:
 $comment$;
 
 -- _is_declared_shared: returns whether the schema's comment says that an application shares it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_declared_shared()
 returns boolean
 language sql
@@ -46952,8 +45473,6 @@ comment on function _is_declared_shared is 'Private: returns whether the schema'
 -- _group_stall: returns one row if a backlog of a queue waits for the slots of groups. key is the
 -- group with most of these jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _group_stall(target queue, clock timestamptz)
 returns table (key text, jobs bigint, duration interval)
@@ -46976,8 +45495,6 @@ comment on function _group_stall is 'Private: returns one row if a backlog of a 
 -- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
 -- row for each task. usual is the task's mean run time, or null if too few runs were reported.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without a usual time, the limit is the job's max_run_time, or else an hour.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
@@ -47018,8 +45535,6 @@ comment on function _long_running_jobs is 'Private: returns the jobs of a queue 
 -- _last_failed_run: returns the times of a job's last two failures, and for how long the last
 -- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
 --         start. Otherwise it is a low estimate from the workers' reports of the last hour.
 --         An attempt that was killed after announce_stop is never the last failure. It can be the
@@ -47086,8 +45601,6 @@ comment on function _last_failed_run is 'Private: returns the times of a job''s 
 -- _function_findings: returns doctor's findings about functions that were changed, added,
 -- dropped or overloaded.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The database has no copy of the released definitions, so the hint names the source file.
 --         A function that is created again is open to PUBLIC until repair has run.
 create or replace function _function_findings()
@@ -47148,8 +45661,6 @@ comment on function _function_findings is 'Private: returns doctor''s findings a
 
 -- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
 --         must grant functions again, it does so in the transaction that revokes them, so that no
 --         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
@@ -47294,7 +45805,6 @@ comment on function _privilege_findings is 'Private: returns a finding of doctor
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
 -- Locks:  as _try_lock_ready and _lock_group_batch.
--- Raises: nothing.
 -- Notes:  The first candidate that can be locked selects the group. If it has no group, or none can
 --         be locked, the batch consists of the ungrouped jobs.
 create or replace function _choose_batch(
@@ -47331,7 +45841,6 @@ comment on function _choose_batch is 'Private: returns the ctids of the jobs tha
 --
 -- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.
--- Raises: nothing.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
 --         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made
@@ -47466,7 +45975,6 @@ comment on function _choose_candidates is 'Private: selects the jobs that one ro
 -- may run. The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
--- Raises: nothing.
 -- Notes:  It evaluates the first jobs, as far as write_limit allows.
 --         A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.
@@ -47538,7 +46046,6 @@ comment on function _evaluate_dependencies is 'Private: evaluates the prerequisi
 -- _evaluate_next_in_groups: evaluates the dependencies of the next jobs in each group.
 --
 -- Locks:  as _evaluate_dependencies.
--- Raises: nothing.
 -- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
 --         repeats up to ten times while it makes progress within write_limit. Locked jobs stay
 --         unevaluated.
@@ -47591,7 +46098,6 @@ comment on function _evaluate_next_in_groups is 'Private: evaluates the dependen
 -- _evaluate_next_in_lanes: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
 -- Locks:  as _evaluate_dependencies and _unpark_for_claim.
--- Raises: nothing.
 create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
 returns void
 language plpgsql
@@ -47665,8 +46171,6 @@ comment on function _evaluate_next_in_lanes is 'Private: evaluates the dependenc
 
 -- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
 --         and is not blocked runs its first job.
 create or replace function _first_in_groups(
@@ -47748,7 +46252,6 @@ comment on function _first_in_groups is 'Private: returns the ctid of the next r
 -- _group_may_start: returns whether a claim could lease a job of a group now.
 --
 -- Locks:  as _evaluate_next_in_groups. It tries the group lock and one job row, and releases both.
--- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
 --         another claim would take the group for blocked.
@@ -47807,7 +46310,6 @@ comment on function _group_may_start is 'Private: returns whether a claim could 
 -- first job of each group, then the second of each, and so on.
 --
 -- Locks:  none. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  If n does not divide evenly, the remainder goes to random groups.
 --         It reads equal shares first, and larger ones only if some groups have too few jobs.
 create or replace function _interleave_groups(
@@ -47853,7 +46355,6 @@ comment on function _interleave_groups is 'Private: returns the ctids of up to n
 -- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
 --         The batch is no larger than the group's rate allows.
 create or replace function _lock_group_batch(
@@ -47910,7 +46411,6 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 -- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
--- Raises: nothing.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
 --         group.
 --         If `shares` is not null, it limits the number of jobs from each group.
@@ -48066,7 +46566,6 @@ comment on function _next_in_groups is 'Private: returns the ctids of the jobs t
 -- the pause, rate and number of slots of each.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
--- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
 --         and so on. `states` has the limits of all the groups, for _count_and_hold_groups.
@@ -48125,8 +46624,6 @@ comment on function _next_within_limits is 'Private: returns the ctids of the jo
 
 -- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
 --         job takes the sort position of its highest-ranked job, and so on.
 create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
@@ -48174,9 +46671,6 @@ $$;
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
 -- _record_failed_unpark: makes _unpark_failed_in true for a queue and second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
 returns text
 language sql
@@ -48189,7 +46683,6 @@ comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in t
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
 --         in all, held until the transaction ends; as _group_may_start.
--- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of
@@ -48350,7 +46843,6 @@ comment on function _scan_by_run_time is 'Private: scans a queue in claim order 
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
 --         locks; as _rotate_groups and _evaluate_next_in_groups.
--- Raises: nothing.
 -- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_by_run_time, and `states`
 --         is as in _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
@@ -48477,9 +46969,6 @@ $$;
 comment on function _scan_in_turn is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 -- _trim_to_bytes: returns the jobs up to the one at which their size exceeds max_bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
 returns tid[]
 language plpgsql
@@ -48510,7 +46999,6 @@ comment on function _trim_to_bytes is 'Private: returns the jobs up to the one a
 -- jobs that follow one of their group that it cannot lock.
 --
 -- Locks:  as _try_lock_ready. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  `grouped` includes the candidates that have a group. If one of them has changed since it
 --         was selected, its group is unknown, and all later ones are omitted.
 create or replace function _try_lock_in_order(
@@ -48564,7 +47052,6 @@ comment on function _try_lock_in_order is 'Private: locks the first n claimable 
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
 -- Locks:  the job rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
 returns tid[]
 language plpgsql
@@ -48596,9 +47083,6 @@ comment on function _try_lock_ready is 'Private: locks the first n of the jobs t
 
 -- _unpark_failed_in: returns whether this session found all of a queue's deferred dependents locked
 -- in the given second of Unix time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
 returns boolean
 language sql
@@ -48612,7 +47096,6 @@ comment on function _unpark_failed_in is 'Private: returns whether this session 
 -- made progress.
 --
 -- Locks:  as _unpark_deferred_dependents.
--- Raises: nothing.
 -- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
 --         claim. The work counts toward the budget of the claim's maintenance, and like that it is
 --         skipped above READ COMMITTED.
@@ -48661,8 +47144,6 @@ comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s
 
 -- _advice_lock_key: returns the key of an advisory lock that wait_advice keeps between calls.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  All these keys of an installation have the same upper half, by which
 --         _release_advice_lock finds them. The OID of worker_report only separates the
 --         installations of one database.
@@ -48677,8 +47158,6 @@ comment on function _advice_lock_key is 'Private: returns the key of an advisory
 
 -- _advice_session_state: returns what the session's earlier calls of wait_advice have observed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Times are in seconds since 1970. All columns are null before the first call.
 --         * asked_at: the last call;
 --         * sampled_since: the first call after a silence or after polling;
@@ -48720,7 +47199,6 @@ comment on function _advice_session_state is 'Private: returns what the session'
 -- _awaits_commit: returns whether a queue may get jobs from a commit that sends no notification.
 --
 -- Locks:  as _no_open_producer.
--- Raises: nothing.
 create or replace function _awaits_commit(target queue)
 returns boolean
 language plpgsql
@@ -48748,9 +47226,6 @@ comment on function _awaits_commit is 'Private: returns whether a queue may get 
 
 -- _commit_check_interval: the time between the claims of an idle consumer while a job may
 -- become claimable without a notification.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _commit_check_interval()
 returns interval
 language sql
@@ -48761,9 +47236,6 @@ comment on function _commit_check_interval is 'Private: the time between the cla
 
 -- _ended_transactions: returns a number that grows by about one for each writing transaction that
 -- ends on the server.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _ended_transactions()
 returns bigint
 language sql
@@ -48775,7 +47247,6 @@ comment on function _ended_transactions is 'Private: returns a number that grows
 -- _has_late_jobs: returns whether a producer that has ended has left a job below a head of a queue.
 --
 -- Locks:  as _bucket_is_free.
--- Raises: nothing.
 -- Notes:  Neither a claim nor _first_due_at sees such a job until _recover_late_jobs has run.
 create or replace function _has_late_jobs(queue_id bigint)
 returns boolean
@@ -48811,7 +47282,6 @@ comment on function _has_late_jobs is 'Private: returns whether a producer that 
 -- settled or renewed. The result is null or in the past if they allow one now.
 --
 -- Locks:  none, so that it never makes a concurrent claim return empty.
--- Raises: nothing.
 -- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
 --         A new limit has no throttle row until the next claim; the due jobs are scanned instead.
 create or replace function _limited_until(target queue)
@@ -48859,8 +47329,6 @@ comment on function _limited_until is 'Private: returns when rate_limit and max_
 
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
   target queue,
@@ -49030,9 +47498,6 @@ comment on function _poll_queues is 'Private: finds the queues that match names 
 
 -- _polling_period_end: returns the next full or half minute, at which all consumers that poll
 -- because of contention try notifications again.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _polling_period_end(clock timestamptz)
 returns timestamptz
 language sql
@@ -49044,8 +47509,6 @@ comment on function _polling_period_end is 'Private: returns the next full or ha
 -- _release_advice_lock: releases the lock that the session keeps for wait_advice, if any. Returns
 -- false if it cannot find out which one that is.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A session setting cannot name the lock, because a rollback undoes the setting but neither
 --         takes nor releases a session's lock.
 create or replace function _release_advice_lock()
@@ -49075,9 +47538,6 @@ $$;
 comment on function _release_advice_lock is 'Private: releases the lock that the session keeps for wait_advice, if any. Returns false if it cannot find out which one that is.';
 
 -- _set_advice_state: stores a row of _advice_session_state for the session's next wait_advice.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_advice_state(state jsonb)
 returns text
 language sql
@@ -49090,7 +47550,6 @@ comment on function _set_advice_state is 'Private: stores a row of _advice_sessi
 -- another session holds it. Returns whether it took the lock.
 --
 -- Locks:  tries that lock exclusively, and keeps it after the transaction.
--- Raises: nothing.
 -- Notes:  A session thus keeps at most one such lock, whichever of its calls roll back.
 create or replace function _try_advice_lock(key bigint)
 returns boolean
@@ -49192,7 +47651,6 @@ $comment$;
 
 -- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
 --
--- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null.
 -- Notes:  An idle consumer can sleep until then, but must still poll for expired leases.
 create or replace function next_run_at(queue text)
@@ -49237,7 +47695,6 @@ $comment$;
 
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  none.
 -- Raises: as _poll_queues.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
@@ -49319,7 +47776,6 @@ $comment$;
 --
 -- Locks:  tries the sampling lock, the polling lock and the rank locks exclusively. Keeps at most
 --         one of them, until a later call or the session's end.
--- Raises: nothing.
 -- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
 --         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
 --         Polling removes the waiters, so their absence cannot end it. It ends when the server's
@@ -49591,9 +48047,6 @@ $comment$;
 
 -- _sampling_lock_key: returns the key of the advisory lock that selects one consumer to read
 -- pg_locks in the interval with this number.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sampling_lock_key(interval_number bigint)
 returns bigint
 language sql
@@ -49605,8 +48058,6 @@ comment on function _sampling_lock_key is 'Private: returns the key of the advis
 -- _polling_lock_key: returns the key of the advisory lock with which one consumer asks all
 -- consumers of the installation to poll.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The key changes with each period, so the lock of a frozen consumer loses its effect.
 create or replace function _polling_lock_key(clock timestamptz)
 returns bigint
@@ -49619,8 +48070,6 @@ comment on function _polling_lock_key is 'Private: returns the key of the adviso
 -- _rank_lock_key: returns the key of the advisory lock that the polling consumer with this rank
 -- holds.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The key changes with each period, so a frozen consumer loses its rank.
 create or replace function _rank_lock_key(clock timestamptz, rank integer)
 returns bigint
@@ -49635,7 +48084,6 @@ comment on function _rank_lock_key is 'Private: returns the key of the advisory 
 -- claim is starting, or returns null if there is no limit.
 --
 -- Locks:  as _record_deadline.
--- Raises: nothing.
 -- Notes:  A plain job needs no lookup. pop is exempt, because its lease must last until its ack.
 create or replace function _attempt_deadline(
   j job,
@@ -50046,8 +48494,6 @@ comment on function _claim_under_limits is 'Private: claims as many of n jobs as
 -- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
 -- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
 --         the excess after a claim would be exact, but would reorder the queue.
 create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
@@ -50105,7 +48551,6 @@ comment on function _count_within_bytes is 'Private: returns how many of a queue
 -- _has_rate: returns whether a claim from a queue can use up a rate. A job that is claimed from
 -- such a queue must start at once, because the rate counts it from the claim.
 --
--- Locks:  none.
 -- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
 -- Notes:  This reads at most max_groups rows of group_setting. A queue with that many counts as
 --         having a rate, because an unread row may have one. Creating an index of the groups with
@@ -50143,7 +48588,6 @@ comment on function _has_rate is 'Private: returns whether a claim from a queue 
 
 -- _idle_capacity: returns the option idle_capacity of settle_and_claim as an array.
 --
--- Locks:  none.
 -- Raises: 22023 unless it has a number of jobs for each element of `queues`.
 create or replace function _idle_capacity(option jsonb, queues text[])
 returns integer[]
@@ -50166,9 +48610,6 @@ $$;
 comment on function _idle_capacity is 'Private: returns the option idle_capacity of settle_and_claim as an array.';
 
 -- _is_queue_pattern: returns whether an element of a list of queues is a pattern.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_queue_pattern(element text)
 returns boolean
 language sql
@@ -50178,9 +48619,6 @@ return strpos(element collate "C", '*') > 0;
 comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
 
 -- _is_worker_label: returns whether a claim accepts this value as `worker`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_worker_label(worker text)
 returns boolean
 language sql
@@ -50191,8 +48629,6 @@ comment on function _is_worker_label is 'Private: returns whether a claim accept
 
 -- _version_timeout: returns the visibility timeout in a version of a queue's settings.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only jobs enqueued before an alter_queue need it, but every claim would have to
 --         initialize a subquery. The planner settings are those of the calling claim.
 create or replace function _version_timeout(settings bigint)
@@ -50209,9 +48645,6 @@ $$;
 comment on function _version_timeout is 'Private: returns the visibility timeout in a version of a queue''s settings.';
 
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _limit_lock_key(queue_id bigint)
 returns bigint
 language sql
@@ -50225,7 +48658,6 @@ comment on function _limit_lock_key is 'Private: returns the key of the advisory
 --
 -- Locks:  tries _limit_lock_key, held until the transaction ends; the rows of jobs with an expired
 --         lease (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
 --         with an uncommitted ack, release or heartbeat counts as running.
 create or replace function _lock_limit_usage(target queue)
@@ -50335,7 +48767,6 @@ comment on function _lock_limit_usage is 'Private: returns the leases and recent
 -- if the claim must run.
 --
 -- Locks:  as _is_maintained_by_others; the only due job (SKIP LOCKED), which the claim then takes.
--- Raises: nothing.
 -- Notes:  Call it if _claim_must_maintain. All idle consumers wake for each job, and all but one
 --         find nothing. The stages of _run_claim would cost each of them several times as much.
 create or replace function _lost_race(target queue)
@@ -50400,7 +48831,6 @@ comment on function _lost_race is 'Private: finds out cheaply whether another se
 -- worker may not hold, and returns whether another claim may find a job.
 --
 -- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
 --         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
@@ -50499,7 +48929,6 @@ comment on function _postpone_suspects is 'Private: postpones the suspects that 
 --
 -- Locks:  tries an advisory lock on the worker label, held until the transaction ends; the jobs'
 --         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
--- Raises: nothing.
 -- Notes:  Filtering after the claim costs other claims nothing, and moves the released jobs away
 --         from the lane's head.
 create or replace function _release_suspects(job_ids bigint[], worker text)
@@ -50882,9 +49311,6 @@ $$;
 comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
 
 -- _set_suspect_threshold: sets _suspect_threshold. Null clears it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_suspect_threshold(threshold integer)
 returns text
 language sql
@@ -50938,8 +49364,6 @@ comment on function _settle_before_claim is 'Private: settles the jobs of a call
 
 -- _suspect_delay: returns how long to postpone a suspect that has waited for the given time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The random factor spreads suspects out. The delay grows with the time that they have
 --         waited, so that slow jobs cause few postponements.
 create or replace function _suspect_delay(waited interval)
@@ -50953,8 +49377,6 @@ comment on function _suspect_delay is 'Private: returns how long to postpone a s
 -- _suspect_threshold: returns the highest max_held of the suspects that the worker may not hold, or
 -- null if the current claim has released no suspect.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The value arises within the leasing statement. It is a setting, because RETURN QUERY
 --         cannot also assign a variable.
 create or replace function _suspect_threshold()
@@ -50967,9 +49389,6 @@ comment on function _suspect_threshold is 'Private: returns the highest max_held
 
 -- _within_lock_share: returns n, reduced so that a claim from a queue with groups takes only one of
 -- several equal shares of _locks_left.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _within_lock_share(queue text, n integer, shares integer)
 returns integer
 language plpgsql
@@ -51418,9 +49837,6 @@ $comment$;
 
 -- _job_timeout: returns a job's own visibility timeout, or else the one in its version of the
 -- queue's settings.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _job_timeout(j job, current_version bigint, current_timeout interval)
 returns interval
 language sql

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-TARGET = ROOT / "sql/functions/install/_expected_indexes.sql"
+TARGET = ROOT / "sql/generated/_expected_indexes.sql"
 
 INDEX = re.compile(r"create (unique )?index (\w+) on (\w+) ([^;]+);")
 TABLE_KEY = re.compile(r"primary key (\([^)]+\))")
@@ -17,8 +17,6 @@ COLUMN_KEY = re.compile(r"(\w+) [^,(]+ primary key")
 TEMPLATE = """\
 -- _expected_indexes: returns the indexes and primary keys that the release declares.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file from sql/tables. Do not edit it. The primary key of a
 --         partitioned table stands for one key on each of its partitions.
 create or replace function _expected_indexes()

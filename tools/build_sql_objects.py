@@ -13,7 +13,7 @@ import build_sql
 from pgq_sql._schema import _definitions, _objects, _releases, _shared_schema
 from pgq_sql._schema._split import split
 
-FOLDER = build_sql.ROOT / "sql/functions/interface"
+FOLDER = build_sql.ROOT / "sql/generated"
 
 LAST_EARLY_RELEASE = "0008"
 """Do not raise this. Packages from 0.8 on read the names of later releases from the source of
@@ -22,8 +22,6 @@ _own_objects (see _schema/_entities.py), so those names cannot move to another f
 EARLY_OBJECTS = """\
 -- _early_objects: returns the part of _own_objects that the releases up to {release} install.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it.
 create or replace function _early_objects()
 returns table (kind text, name text)
@@ -42,8 +40,6 @@ OWN_OBJECTS = """\
 -- _own_objects: returns the signature of each function, and the name of each table, view, sequence
 -- and type, that this release or an earlier one installs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
 --         prints it, without quotes. A migration can leave objects of earlier releases in place.
 --         The names of the releases up to {release} are in _early_objects.sql.

@@ -1,8 +1,5 @@
 -- _capability_privileges: returns the privileges that each capability consists of, with objects
 -- written as in _granted_privileges.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _capability_privileges()
 returns table (capability text, name text, object text, privilege text)
 language sql

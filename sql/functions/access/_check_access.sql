@@ -1,6 +1,5 @@
 -- _check_access: rejects an unknown capability, an unknown role, and the owner.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  current_user is the owner, because the callers are SECURITY DEFINER.
 create or replace function _check_access(role name, capability text)

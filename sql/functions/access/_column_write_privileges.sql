@@ -1,8 +1,6 @@
 -- _column_write_privileges: returns the privileges other than SELECT that were granted on columns
 -- of the queue's tables and views.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. No capability gives such a privilege.
 create or replace function _column_write_privileges()
 returns table (grantee oid, table_name name, column_name name, privilege text)

@@ -1,8 +1,6 @@
 -- _excess_privileges: returns the privileges that exceed a role's capabilities and the read
 -- privileges that a DBA may grant.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. object is written as in _granted_privileges, or names a column, or
 --         is the kind of object of a default privilege. held is true if only the grant option is in
 --         excess. Default privileges for all schemas are left out: they can only be removed for all

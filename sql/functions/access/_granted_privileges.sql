@@ -1,8 +1,6 @@
 -- _granted_privileges: returns the privileges that roles other than the owner hold on the schema
 -- and on the queue's objects.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
 --         that a DBA may grant directly. EXECUTE is not one of them for PUBLIC, or for a role that
 --         can execute private functions: it then comes from a default or from a grant on all

@@ -1,8 +1,5 @@
 -- _has_other_privileges: returns whether a role was granted a privilege on an object of an
 -- application that shares the schema.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_other_privileges(role oid)
 returns boolean
 language sql

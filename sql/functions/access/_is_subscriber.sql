@@ -1,7 +1,5 @@
 -- _is_subscriber: returns whether this installation receives its rows by logical replication.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A migration on a subscriber must not insert rows that the publisher will send, or drop
 --         tables that the publisher still writes to. Either would stop the replication.
 create or replace function _is_subscriber()

@@ -1,7 +1,5 @@
 -- _required_privileges: returns the privileges that the recorded capabilities call for.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  After a restore without owners, the new owner may have a recorded capability. It needs no
 --         grant.
 create or replace function _required_privileges()

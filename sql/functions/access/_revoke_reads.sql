@@ -1,7 +1,6 @@
 -- _revoke_reads: revokes the read privileges that a role held only through a capability.
 --
 -- Locks:  as _apply_grants.
--- Raises: nothing.
 -- Notes:  PostgreSQL does not record that a privilege was granted twice. A role that can read table
 --         job is taken to have GRANT SELECT ON ALL TABLES, and keeps the views. A role keeps USAGE
 --         on the schema while it holds any other privilege in it.

@@ -1,7 +1,6 @@
 -- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
 --
 -- Locks:  access_grant against other writers.
--- Raises: nothing.
 -- Notes:  Deletes the rows of dropped roles, and records _unrecorded_capabilities.
 create or replace function _sync_access_grants()
 returns void

@@ -1,8 +1,6 @@
 -- _unrecorded_capabilities: returns the capabilities of roles that have no row in access_grant but
 -- hold all privileges of a capability.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a role was renamed, or the table was truncated or restored without data.
 create or replace function _unrecorded_capabilities()
 returns table (grantee oid, capability text)

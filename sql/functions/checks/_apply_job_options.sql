@@ -1,7 +1,6 @@
 -- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
 -- values that the options override.
 --
--- Locks:  none.
 -- Raises: as _check_other_job_options, _duration_option, _retry_for_option and
 --         _follow_up_request; JQ001 no such queue for on_failure; JQ007 result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.

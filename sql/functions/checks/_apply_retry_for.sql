@@ -1,7 +1,6 @@
 -- _apply_retry_for: returns a request with the retry settings that its option retry_for chooses.
 -- The option has passed _apply_job_options.
 --
--- Locks:  none.
 -- Raises: as _retry_settings.
 create or replace function _apply_retry_for(target queue, r job_request)
 returns job_request

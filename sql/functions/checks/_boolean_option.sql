@@ -1,6 +1,5 @@
 -- _boolean_option: returns the value of a boolean option, or false if it is absent.
 --
--- Locks:  none.
 -- Raises: 22023 for any other value, including null.
 create or replace function _boolean_option(options jsonb, name text)
 returns boolean

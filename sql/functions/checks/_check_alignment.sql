@@ -1,6 +1,5 @@
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
 returns void

@@ -1,6 +1,5 @@
 -- _check_arrays: rejects parallel arrays whose indexes do not correspond.
 --
--- Locks:  none.
 -- Raises: 22023 unless all have one dimension, start at index 1 and have the same length.
 -- Notes:  bounds holds the _array_bounds of each named array, or null if it was omitted.
 create or replace function _check_arrays(names text[], bounds text[])

@@ -1,6 +1,5 @@
 -- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the item.
 -- Notes:  The dedup options apply to the whole batch, so they are also checked for items without a
 --         key. '-' stands in for the missing key.

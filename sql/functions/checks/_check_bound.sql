@@ -1,6 +1,5 @@
 -- _check_bound: validates the number of rows that a count may read.
 --
--- Locks:  none.
 -- Raises: 22023 if bound is null or less than 1.
 create or replace function _check_bound(bound integer)
 returns void

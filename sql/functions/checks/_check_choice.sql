@@ -1,6 +1,5 @@
 -- _check_choice: rejects a value that is not one of the choices. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_choice(what text, value text, choices text[])
 returns void

@@ -1,6 +1,5 @@
 -- _check_dedup: rejects invalid or conflicting dedup options.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  timed is true if the job has a delay or run_at. item is its index in a batch.
 create or replace function _check_dedup(

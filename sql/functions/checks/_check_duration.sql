@@ -1,7 +1,6 @@
 -- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
 -- infinity if forever is true.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  A double represents every whole millisecond of this range exactly.
 --         The range is tested twice because interval comparison uses 360-day years and

@@ -1,6 +1,5 @@
 -- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
 -- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
 create or replace function _check_filter(queue text, state text)

@@ -1,6 +1,5 @@
 -- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_group(group_key text, item bigint default null)
 returns void

@@ -1,7 +1,6 @@
 -- _check_group_limit: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is
 -- accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_group_limit(what text, value integer, most integer)
 returns void

@@ -1,6 +1,5 @@
 -- _check_job: validates the payload, headers, priority and run time of a job.
 --
--- Locks:  none.
 -- Raises: JQ007 if the payload or headers are too large; otherwise 22023.
 -- Notes:  Sizes are measured as JSON text, because a small stored value such as 1e131071 prints as
 --         131,072 bytes.

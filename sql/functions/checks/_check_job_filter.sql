@@ -1,6 +1,5 @@
 -- _check_job_filter: validates a filter of find_jobs.
 --
--- Locks:  none.
 -- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
 -- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
 create or replace function _check_job_filter(filter jsonb)

@@ -1,6 +1,5 @@
 -- _check_job_option: validates the value of a job option that is not a duration.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_job_option(name text, value jsonb)
 returns void

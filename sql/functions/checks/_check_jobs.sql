@@ -1,6 +1,5 @@
 -- _check_jobs: raises the error of _check_job for the first invalid item of a batch.
 --
--- Locks:  none.
 -- Raises: JQ007, 22023; DETAIL names the item.
 create or replace function _check_jobs(
   target queue,

@@ -1,6 +1,5 @@
 -- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_lease(what text, duration interval)
 returns void

@@ -1,6 +1,5 @@
 -- _check_links: validates depends_on and on_dead. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_links(depends_on bigint[], on_dead text)
 returns void

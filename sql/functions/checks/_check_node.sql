@@ -1,6 +1,5 @@
 -- _check_node: validates the structure of one node of a job tree.
 --
--- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void

@@ -1,6 +1,5 @@
 -- _check_not_null: rejects a null argument.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_not_null(name text, value anyelement)
 returns void

@@ -1,6 +1,5 @@
 -- _check_options: rejects unknown keys in an options object.
 --
--- Locks:  none.
 -- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
 -- Notes:  `options` lets a function gain arguments without changing its signature. The caller
 --         first removes the keys that it knows.

@@ -1,7 +1,6 @@
 -- _check_other_job_options: rejects unknown job options, and validates those that
 -- _apply_job_options does not check itself.
 --
--- Locks:  none.
 -- Raises: as _check_options, _duration_option, _check_lease and _check_job_option.
 create or replace function _check_other_job_options(options jsonb)
 returns void

@@ -1,6 +1,5 @@
 -- _check_period: rejects months and years in `every` or in an aligned dedup_for.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  These periods have a fixed length and repeat from 1970, so some calendar months would
 --         have two of them and others none.

@@ -1,6 +1,5 @@
 -- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_queue_list(
   queues text[],

@@ -1,7 +1,6 @@
 -- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
 -- accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_run_options(
   max_attempts integer,

@@ -1,6 +1,5 @@
 -- _check_run_time: rejects a run_at or delay that is out of range. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_run_time(run_at timestamptz, delay interval)
 returns void

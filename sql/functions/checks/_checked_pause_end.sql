@@ -1,6 +1,5 @@
 -- _checked_pause_end: validates the arguments for the end of a pause, and returns that end.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _checked_pause_end(
   until timestamptz,

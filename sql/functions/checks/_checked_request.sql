@@ -1,7 +1,6 @@
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
 -- with _fixed_interval applied to its run options.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  _check_job and _apply_job_options validate the other fields. A check is called only if it
 --         can fail, because each call costs more than its condition.

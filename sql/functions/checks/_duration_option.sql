@@ -1,6 +1,5 @@
 -- _duration_option: returns the duration under a key of options, or null if there is none.
 --
--- Locks:  none.
 -- Raises: 22023.
 -- Notes:  A JSON number is rejected, because languages disagree about its unit.
 create or replace function _duration_option(options jsonb, key text, forever boolean default false)

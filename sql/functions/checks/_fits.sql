@@ -1,7 +1,4 @@
 -- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _fits(value jsonb, max_bytes integer)
 returns boolean
 language sql

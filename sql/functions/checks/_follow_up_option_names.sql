@@ -1,7 +1,4 @@
 -- _follow_up_option_names: returns the keys that the `options` of on_failure may have.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_option_names()
 returns text[]
 language sql

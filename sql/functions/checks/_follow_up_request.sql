@@ -1,6 +1,5 @@
 -- _follow_up_request: validates the option on_failure, and returns the request that it describes.
 --
--- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
 -- Notes:  The queue need not exist. A follow-up job has no key and no link, so that no other job
 --         can absorb or delay it. It has no on_failure either, so that failures cannot loop.

@@ -1,7 +1,5 @@
 -- _has_retry_formula: returns whether _retry_formula is exact for a retry_for.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Below 80 seconds, the first delay is shorter than a second.
 create or replace function _has_retry_formula(seconds double precision)
 returns boolean

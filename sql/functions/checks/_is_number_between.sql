@@ -1,7 +1,4 @@
 -- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
 returns boolean
 language sql

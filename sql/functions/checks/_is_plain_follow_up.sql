@@ -1,8 +1,5 @@
 -- _is_plain_follow_up: returns whether the option on_failure is valid and has no settings, only the
 -- name of a queue and perhaps headers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_plain_follow_up(on_failure jsonb)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _is_valid_content: returns whether _check_job would accept a payload and headers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _is_valid_duration: returns whether a duration is in range; see _check_duration.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_duration(duration interval)
 returns boolean
 language sql

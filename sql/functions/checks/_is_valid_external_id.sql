@@ -1,7 +1,4 @@
 -- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_external_id(value jsonb)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
 returns boolean
 language sql

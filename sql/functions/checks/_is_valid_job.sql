@@ -1,7 +1,5 @@
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Inlined, so that a batch is validated without a function call for each item.
 create or replace function _is_valid_job(
   payload jsonb,

@@ -1,7 +1,4 @@
 -- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_key(key text)
 returns boolean
 language sql

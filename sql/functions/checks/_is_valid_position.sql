@@ -1,7 +1,4 @@
 -- _is_valid_position: returns whether _check_job would accept a priority, a delay and a run time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_position(
   priority integer,
   delay interval,

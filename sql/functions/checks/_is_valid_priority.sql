@@ -1,7 +1,4 @@
 -- _is_valid_priority: returns whether a priority is in range.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_priority(priority integer)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _is_valid_retry_for: returns whether retry_for is in range.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_retry_for(retry_for interval)
 returns boolean
 language sql

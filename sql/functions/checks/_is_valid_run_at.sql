@@ -1,7 +1,4 @@
 -- _is_valid_run_at: returns whether a run time is finite and at most 285 years after `clock`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_run_at(run_at timestamptz, clock timestamptz)
 returns boolean
 language sql

@@ -1,7 +1,5 @@
 -- _job_option_names: returns the keys that the `options` of a job may have.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner replaces a call with its result, so enqueue does not run the query. Every
 --         migration replaces this function, which invalidates those plans.
 create or replace function _job_option_names()

@@ -1,8 +1,5 @@
 -- _longest_retry_delay: returns the retry_max_delay, in seconds, that _retry_settings would choose
 -- for a retry_for of `seconds` and no other setting.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _longest_retry_delay(seconds double precision)
 returns double precision
 language sql

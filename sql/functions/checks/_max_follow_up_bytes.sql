@@ -1,7 +1,4 @@
 -- _max_follow_up_bytes: returns the limit on the JSON text of the option on_failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_follow_up_bytes()
 returns integer
 language sql

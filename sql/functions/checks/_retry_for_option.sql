@@ -1,6 +1,5 @@
 -- _retry_for_option: returns the option retry_for, or null if there is none.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _retry_for_option(options jsonb)
 returns interval

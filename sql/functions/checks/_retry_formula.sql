@@ -1,8 +1,6 @@
 -- _retry_formula: returns the max_attempts that _retry_settings would choose for a retry_for of
 -- `seconds` and no other setting. `longest` is the result of _longest_retry_delay.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The delays double from one second until they reach the longest one, which then repeats.
 --         Their sum must be 1.25 times retry_for, because the lowest jitter is 0.8.
 create or replace function _retry_formula(seconds double precision, longest double precision)

@@ -1,7 +1,6 @@
 -- _retry_settings: returns the retry settings of a call that has the option retry_for, with a value
 -- for each one that is null.
 --
--- Locks:  none.
 -- Raises: 22023 for an invalid value, or if the given settings contradict retry_for; the warning
 --         01JQ1 if expires_in is shorter.
 -- Notes:  The result does not depend on the queue, so a call means the same in every queue.

@@ -2,7 +2,6 @@
 -- claim is starting, or returns null if there is no limit.
 --
 -- Locks:  as _record_deadline.
--- Raises: nothing.
 -- Notes:  A plain job needs no lookup. pop is exempt, because its lease must last until its ack.
 create or replace function _attempt_deadline(
   j job,

@@ -1,8 +1,6 @@
 -- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
 -- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
 --         the excess after a claim would be exact, but would reorder the queue.
 create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)

@@ -1,7 +1,6 @@
 -- _has_rate: returns whether a claim from a queue can use up a rate. A job that is claimed from
 -- such a queue must start at once, because the rate counts it from the claim.
 --
--- Locks:  none.
 -- Raises: nothing. A pattern counts as having a rate, and a missing queue as having none.
 -- Notes:  This reads at most max_groups rows of group_setting. A queue with that many counts as
 --         having a rate, because an unread row may have one. Creating an index of the groups with

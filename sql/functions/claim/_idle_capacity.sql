@@ -1,6 +1,5 @@
 -- _idle_capacity: returns the option idle_capacity of settle_and_claim as an array.
 --
--- Locks:  none.
 -- Raises: 22023 unless it has a number of jobs for each element of `queues`.
 create or replace function _idle_capacity(option jsonb, queues text[])
 returns integer[]

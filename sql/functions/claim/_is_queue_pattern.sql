@@ -1,7 +1,4 @@
 -- _is_queue_pattern: returns whether an element of a list of queues is a pattern.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_queue_pattern(element text)
 returns boolean
 language sql

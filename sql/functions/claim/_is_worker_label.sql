@@ -1,7 +1,4 @@
 -- _is_worker_label: returns whether a claim accepts this value as `worker`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_worker_label(worker text)
 returns boolean
 language sql

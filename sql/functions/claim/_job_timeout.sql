@@ -1,8 +1,5 @@
 -- _job_timeout: returns a job's own visibility timeout, or else the one in its version of the
 -- queue's settings.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _job_timeout(j job, current_version bigint, current_timeout interval)
 returns interval
 language sql

@@ -1,7 +1,4 @@
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _limit_lock_key(queue_id bigint)
 returns bigint
 language sql

@@ -3,7 +3,6 @@
 --
 -- Locks:  tries _limit_lock_key, held until the transaction ends; the rows of jobs with an expired
 --         lease (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
 --         with an uncommitted ack, release or heartbeat counts as running.
 create or replace function _lock_limit_usage(target queue)

@@ -3,7 +3,6 @@
 -- if the claim must run.
 --
 -- Locks:  as _is_maintained_by_others; the only due job (SKIP LOCKED), which the claim then takes.
--- Raises: nothing.
 -- Notes:  Call it if _claim_must_maintain. All idle consumers wake for each job, and all but one
 --         find nothing. The stages of _run_claim would cost each of them several times as much.
 create or replace function _lost_race(target queue)

@@ -2,7 +2,6 @@
 -- worker may not hold, and returns whether another claim may find a job.
 --
 -- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
 --         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)

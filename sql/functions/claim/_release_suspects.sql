@@ -3,7 +3,6 @@
 --
 -- Locks:  tries an advisory lock on the worker label, held until the transaction ends; the jobs'
 --         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
--- Raises: nothing.
 -- Notes:  Filtering after the claim costs other claims nothing, and moves the released jobs away
 --         from the lane's head.
 create or replace function _release_suspects(job_ids bigint[], worker text)

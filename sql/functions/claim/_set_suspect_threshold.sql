@@ -1,7 +1,4 @@
 -- _set_suspect_threshold: sets _suspect_threshold. Null clears it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_suspect_threshold(threshold integer)
 returns text
 language sql

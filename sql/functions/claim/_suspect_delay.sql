@@ -1,7 +1,5 @@
 -- _suspect_delay: returns how long to postpone a suspect that has waited for the given time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The random factor spreads suspects out. The delay grows with the time that they have
 --         waited, so that slow jobs cause few postponements.
 create or replace function _suspect_delay(waited interval)

@@ -1,7 +1,5 @@
 -- _version_timeout: returns the visibility timeout in a version of a queue's settings.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only jobs enqueued before an alter_queue need it, but every claim would have to
 --         initialize a subquery. The planner settings are those of the calling claim.
 create or replace function _version_timeout(settings bigint)

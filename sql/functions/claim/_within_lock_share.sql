@@ -1,8 +1,5 @@
 -- _within_lock_share: returns n, reduced so that a claim from a queue with groups takes only one of
 -- several equal shares of _locks_left.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _within_lock_share(queue text, n integer, shares integer)
 returns integer
 language plpgsql

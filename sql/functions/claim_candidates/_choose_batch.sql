@@ -1,7 +1,6 @@
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
 -- Locks:  as _try_lock_ready and _lock_group_batch.
--- Raises: nothing.
 -- Notes:  The first candidate that can be locked selects the group. If it has no group, or none can
 --         be locked, the batch consists of the ungrouped jobs.
 create or replace function _choose_batch(

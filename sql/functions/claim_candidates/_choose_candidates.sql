@@ -2,7 +2,6 @@
 --
 -- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.
--- Raises: nothing.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
 --         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made

@@ -2,7 +2,6 @@
 -- may run. The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
--- Raises: nothing.
 -- Notes:  It evaluates the first jobs, as far as write_limit allows.
 --         A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.

@@ -1,7 +1,6 @@
 -- _evaluate_next_in_groups: evaluates the dependencies of the next jobs in each group.
 --
 -- Locks:  as _evaluate_dependencies.
--- Raises: nothing.
 -- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
 --         repeats up to ten times while it makes progress within write_limit. Locked jobs stay
 --         unevaluated.

@@ -1,7 +1,6 @@
 -- _evaluate_next_in_lanes: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
 -- Locks:  as _evaluate_dependencies and _unpark_for_claim.
--- Raises: nothing.
 create or replace function _evaluate_next_in_lanes(queue_id bigint, n integer, write_limit bigint)
 returns void
 language plpgsql

@@ -1,7 +1,5 @@
 -- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
 --         and is not blocked runs its first job.
 create or replace function _first_in_groups(

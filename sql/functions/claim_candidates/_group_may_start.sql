@@ -1,7 +1,6 @@
 -- _group_may_start: returns whether a claim could lease a job of a group now.
 --
 -- Locks:  as _evaluate_next_in_groups. It tries the group lock and one job row, and releases both.
--- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
 --         another claim would take the group for blocked.

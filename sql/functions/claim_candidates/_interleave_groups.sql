@@ -2,7 +2,6 @@
 -- first job of each group, then the second of each, and so on.
 --
 -- Locks:  none. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  If n does not divide evenly, the remainder goes to random groups.
 --         It reads equal shares first, and larger ones only if some groups have too few jobs.
 create or replace function _interleave_groups(

@@ -1,7 +1,6 @@
 -- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
 --         The batch is no larger than the group's rate allows.
 create or replace function _lock_group_batch(

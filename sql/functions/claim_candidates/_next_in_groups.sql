@@ -1,7 +1,6 @@
 -- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
--- Raises: nothing.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
 --         group.
 --         If `shares` is not null, it limits the number of jobs from each group.

@@ -2,7 +2,6 @@
 -- the pause, rate and number of slots of each.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
--- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
 --         and so on. `states` has the limits of all the groups, for _count_and_hold_groups.

@@ -1,7 +1,5 @@
 -- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
 --         job takes the sort position of its highest-ranked job, and so on.
 create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)

@@ -1,7 +1,4 @@
 -- _record_failed_unpark: makes _unpark_failed_in true for a queue and second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
 returns text
 language sql

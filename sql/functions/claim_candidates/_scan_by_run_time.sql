@@ -2,7 +2,6 @@
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
 --         in all, held until the transaction ends; as _group_may_start.
--- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of

@@ -2,7 +2,6 @@
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
 --         locks; as _rotate_groups and _evaluate_next_in_groups.
--- Raises: nothing.
 -- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_by_run_time, and `states`
 --         is as in _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.

@@ -1,7 +1,4 @@
 -- _trim_to_bytes: returns the jobs up to the one at which their size exceeds max_bytes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
 returns tid[]
 language plpgsql

@@ -2,7 +2,6 @@
 -- jobs that follow one of their group that it cannot lock.
 --
 -- Locks:  as _try_lock_ready. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  `grouped` includes the candidates that have a group. If one of them has changed since it
 --         was selected, its group is unknown, and all later ones are omitted.
 create or replace function _try_lock_in_order(

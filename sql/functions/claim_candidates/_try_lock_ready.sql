@@ -1,7 +1,6 @@
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
 -- Locks:  the job rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
 returns tid[]
 language plpgsql

@@ -1,8 +1,5 @@
 -- _unpark_failed_in: returns whether this session found all of a queue's deferred dependents locked
 -- in the given second of Unix time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
 returns boolean
 language sql

@@ -2,7 +2,6 @@
 -- made progress.
 --
 -- Locks:  as _unpark_deferred_dependents.
--- Raises: nothing.
 -- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
 --         claim. The work counts toward the budget of the claim's maintenance, and like that it is
 --         skipped above READ COMMITTED.

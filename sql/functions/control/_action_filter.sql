@@ -1,7 +1,6 @@
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter, another state, or
 --         a condition of replay that payload_has would replace.
 create or replace function _action_filter(action text, filter jsonb)

@@ -1,7 +1,6 @@
 -- _cancel_batch: cancels those of the given jobs that still match a filter, with their descendants.
 --
 -- Locks:  as _lock_jobs and _cancel_locked; none in a dry run.
--- Raises: nothing.
 -- Notes:  Without cascade, a job is cancelled only if all its descendants match too, whichever
 --         batch they belong to.
 create or replace function _cancel_batch(

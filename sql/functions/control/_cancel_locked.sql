@@ -2,7 +2,6 @@
 -- include all live descendants.
 --
 -- Locks:  as _finish_jobs.
--- Raises: nothing.
 create or replace function _cancel_locked(ids bigint[])
 returns bigint
 language plpgsql

@@ -2,7 +2,6 @@
 -- changes nothing if there are descendants and cascade is false.
 --
 -- Locks:  as _lock_jobs and _cancel_locked.
--- Raises: nothing.
 create or replace function _cancel_subtree(job_id bigint, cascade boolean)
 returns bigint
 language plpgsql

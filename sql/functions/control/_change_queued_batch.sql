@@ -2,7 +2,6 @@
 -- still match a filter. Only reschedule uses run_at.
 --
 -- Locks:  as _lock_jobs, promote, reschedule, suspend and resume; none in a dry run.
--- Raises: nothing.
 create or replace function _change_queued_batch(
   action text,
   filter jsonb,

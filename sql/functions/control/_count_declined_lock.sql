@@ -1,7 +1,4 @@
 -- _count_declined_lock: adds one to _declined_locks.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_declined_lock()
 returns text
 language sql

@@ -1,7 +1,4 @@
 -- _declined_locks: returns how many calls _try_lock_jobs has declined in this transaction.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _declined_locks()
 returns integer
 language sql

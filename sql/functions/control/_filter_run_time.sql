@@ -1,6 +1,5 @@
 -- _filter_run_time: returns the time that the key new_run_at or new_delay of a filter specifies.
 --
--- Locks:  none.
 -- Raises: as _new_run_time; 22023 unless there is exactly one such key with a valid value.
 -- Notes:  The released signature of change_jobs has no other place for an action's argument.
 create or replace function _filter_run_time(filter jsonb)

@@ -1,8 +1,5 @@
 -- _ids_to_lock: returns the live jobs, and optionally their descendants, in the order of
 -- _subtree_ids.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _ids_to_lock(ids bigint[], descendants boolean)
 returns bigint[]
 language plpgsql

@@ -1,6 +1,5 @@
 -- _live_dead_or_gone: returns the outcome for a job that was not found in history.
 --
--- Locks:  none.
 -- Raises: as _job_state.
 create or replace function _live_dead_or_gone(job_id bigint)
 returns text

@@ -3,7 +3,6 @@
 --
 -- Locks:  the jobs and their descendants (NOWAIT), and then as _cancel_batch; none in a dry
 --         run.
--- Raises: nothing.
 -- Notes:  _lock_jobs locks in a subtransaction of its own, so a job that is then deleted has a
 --         multixact. No scan can mark the index entries of such a row as dead. Until a vacuum, the
 --         search for each batch could therefore visit the rows of all earlier batches.

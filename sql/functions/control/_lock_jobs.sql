@@ -1,7 +1,6 @@
 -- _lock_jobs: locks live jobs, and optionally their descendants. Returns the ids that it locked.
 --
 -- Locks:  their rows, in the order of _subtree_ids.
--- Raises: nothing.
 -- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
 --         1. For a single tree, lock the jobs that are not running before a claim can take them.
 --            A batch does not, because two batches would each get a part of their common jobs.

@@ -1,6 +1,5 @@
 -- _new_run_time: validates the arguments of reschedule and returns the time that they specify.
 --
--- Locks:  none.
 -- Raises: as _check_run_time; 22023 unless exactly one argument is given.
 create or replace function _new_run_time(run_at timestamptz, delay interval)
 returns timestamptz

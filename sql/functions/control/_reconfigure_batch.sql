@@ -2,7 +2,6 @@
 -- of their queue.
 --
 -- Locks:  rows of dead_job in id order, and then as _lock_jobs; none in a dry run.
--- Raises: nothing.
 -- Notes:  A job stores the keep_done that applies, so only a value other than its queue's is known
 --         to be its own. A changed expires_in counts from now at the earliest, so that no job
 --         expires at once. An expired job stays expired, because a watermark may have passed it.

@@ -3,7 +3,6 @@
 --
 -- Locks:  the history rows, and their live parents FOR KEY SHARE, each in id order; as
 --         _restore_cancelled_job and _review_dependents. None in a dry run.
--- Raises: nothing.
 -- Notes:  A parent is older than its children, so in id order it returns before them.
 create or replace function _restore_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)

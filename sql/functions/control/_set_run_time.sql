@@ -2,7 +2,6 @@
 --
 -- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
 --         _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
 --         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
 --         A slot holder keeps its slot and position, as in a retry. Any other grouped job that

@@ -1,7 +1,5 @@
 -- _still_matching: returns those of the given jobs that match a filter, sorted by id.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Lock the jobs in an earlier statement, so that the snapshot has their latest versions.
 create or replace function _still_matching(filter jsonb, ids bigint[])
 returns bigint[]

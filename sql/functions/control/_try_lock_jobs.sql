@@ -1,7 +1,6 @@
 -- _try_lock_jobs: locks jobs without a subtransaction if it can, and returns whether it locked all.
 --
 -- Locks:  their rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean

@@ -1,8 +1,6 @@
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _parse_cron_field defines the bits for L, LW and #. 34630287489 has every seventh bit
 --         set: multiplying by it repeats a mask of weekdays.
 create or replace function _cron_days(times bigint[], month_begins date)

@@ -1,7 +1,6 @@
 -- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
 -- null. times is the result of _parse_cron.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the time zone.
 -- Notes:  Daylight saving changes are handled as in Vixie cron. An expression that matches every
 --         hour follows the local clock: it omits a skipped hour and runs twice in a repeated one.

@@ -1,8 +1,6 @@
 -- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
 -- is the result of _parse_cron.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
 --         February 29 on a given weekday, occurs within 40 years, so the search stops there.
 create or replace function _cron_next_local(times bigint[], after timestamp)

@@ -1,7 +1,4 @@
 -- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cron_value(word text, names text[])
 returns integer
 language sql

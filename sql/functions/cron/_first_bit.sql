@@ -1,7 +1,4 @@
 -- _first_bit: returns the position of the lowest set bit at or after start, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _first_bit(mask bigint, start integer)
 returns integer
 language sql

@@ -1,7 +1,5 @@
 -- _named_zone: returns the argument of AT TIME ZONE that selects a zone of the time zone database.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
 --         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
 --         excludes both. A lookup in pg_timezone_names would take about 50 ms.

@@ -1,6 +1,5 @@
 -- _parse_cron: parses a cron expression into five bit masks and two flags.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the field.
 -- Notes:  Elements 1 to 5 are the masks of minutes, hours, days, months and weekdays.
 --         Element 6 is 1 if either day field may match. As in Vixie cron, that is the case if

@@ -1,6 +1,5 @@
 -- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
 --
--- Locks:  none.
 -- Raises: 22023; DETAIL names the field.
 -- Notes:  A step may follow a single number: 10/15 means 10-59/15. A step longer than the field is
 --         rejected, because */90 would silently mean hourly. Sunday is both 0 and 7, so fri-sun is

@@ -1,8 +1,5 @@
 -- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
 -- change in (since, until].
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _utc_offset_change(timezone text, since timestamptz, until timestamptz)
 returns timestamptz
 language plpgsql

@@ -1,8 +1,5 @@
 -- _can_replay: returns whether a payload is that of a dead letter and has the keys that a replay
 -- needs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _can_replay(payload jsonb)
 returns boolean
 language sql

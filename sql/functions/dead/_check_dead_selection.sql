@@ -1,6 +1,5 @@
 -- _check_dead_selection: checks the arguments with which redrive and discard_dead select jobs.
 --
--- Locks:  none.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
 --         and for n without a queue.
 create or replace function _check_dead_selection(dead_ids bigint[], queue text, n integer)

@@ -1,7 +1,6 @@
 -- _clear_side_rows: deletes the errors, steps and options that remain of a deleted job.
 --
 -- Locks:  those rows, beginning with the ones by which sweeps find them.
--- Raises: nothing.
 -- Notes:  Unlike _delete_side_rows, it waits for a sweep. That sweep could otherwise delete the
 --         rows that the job gets when it returns with the same id.
 create or replace function _clear_side_rows(job_id bigint)

@@ -1,8 +1,6 @@
 -- _dead_member: finds a dead member of a tree. stored_id is job_id for a dead job, and otherwise
 -- the id of the job's dead letter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure. So is
 --         a suspended one.
 create or replace function _dead_member(job_id bigint)

@@ -1,8 +1,6 @@
 -- _dead_tree_ids: returns the given dead jobs and dead letters, and those of the other dead members
 -- of their trees. Each tree starts at the highest dead ancestor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
 --         omitted if it starts at a dead job whose parent has ended for good. A dead letter needs
 --         no parent, so a given one is always returned with its descendants.

@@ -2,7 +2,6 @@
 -- returns their number.
 --
 -- Locks:  as _delete_side_rows and _review_within_budget. The caller has locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The budget is charged the stored size, because a deletion does not decompress.
 create or replace function _delete_dead_jobs(ids bigint[])
 returns bigint

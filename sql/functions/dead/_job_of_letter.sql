@@ -1,8 +1,6 @@
 -- _job_of_letter: returns the id of the job that a dead letter describes, or null if that job has
 -- no links.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id in the payload is not used, because an import does not change it.
 create or replace function _job_of_letter(letter_id bigint)
 returns bigint

@@ -2,7 +2,6 @@
 -- claimed, and returns their sorted ids.
 --
 -- Locks:  rows of dead_job and then rows of job, each in id order.
--- Raises: nothing.
 create or replace function _lock_dead_members(ids bigint[])
 returns bigint[]
 language plpgsql

@@ -2,7 +2,6 @@
 -- sorted ids. Omits trees that cannot be redriven completely.
 --
 -- Locks:  rows of dead_job and job, skipping those that another transaction has locked.
--- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
 language plpgsql

@@ -1,7 +1,4 @@
 -- _member_jobs: returns the ids under which these dead jobs and dead letters have their links.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _member_jobs(ids bigint[])
 returns bigint[]
 language plpgsql

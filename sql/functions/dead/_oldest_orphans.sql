@@ -1,8 +1,6 @@
 -- _oldest_orphans: returns those of a queue's oldest dead jobs that a redrive of the queue must
 -- skip, because the parent of their tree has ended or is superseded.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads until it has seen n other jobs, and at most max_orphans more than n. The steps
 --         double, so a queue without such jobs costs one step of n jobs.
 create or replace function _oldest_orphans(queue text, n integer)

@@ -2,7 +2,6 @@
 -- returns their number.
 --
 -- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  A row is outdated if its job was redriven or deleted while the row was locked. The row of
 --         an expired job without its own keep_dead applies only if the queue's is forever.
 create or replace function _purge_by_own_retention(queue_id bigint, n integer)

@@ -2,7 +2,6 @@
 -- their own keep_dead, and returns their number.
 --
 -- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
 --         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
 --         reads the range once more.

@@ -2,7 +2,6 @@
 -- returns their number.
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
 -- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
 --         up to n of its dead jobs are unblocked first.
 create or replace function _purge_dead_jobs(target queue, n integer)

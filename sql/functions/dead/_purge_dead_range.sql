@@ -2,7 +2,6 @@
 -- `complete` is false if a limit may have stopped it.
 --
 -- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
 -- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
 --         as the last one. The index has no order among these, so a range cannot divide them.
 create or replace function _purge_dead_range(

@@ -1,7 +1,6 @@
 -- _read_dead_letter: returns the dead job that a dead letter describes. Its id is that of
 -- _replayed_id.
 --
--- Locks:  none.
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
 --         max_payload; 22023 for invalid values. DETAIL names the dead letter.
 -- Notes:  Any producer can enqueue a job that looks like a dead letter, so all values are checked.

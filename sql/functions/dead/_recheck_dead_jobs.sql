@@ -2,7 +2,6 @@
 -- without their own keep_dead, and returns their number.
 --
 -- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
--- Raises: nothing.
 create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
 returns bigint
 language plpgsql

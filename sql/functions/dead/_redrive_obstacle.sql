@@ -1,8 +1,5 @@
 -- _redrive_obstacle: returns why a dead job or dead letter cannot return to its queue, as an
 -- outcome of change_jobs. It returns null if it can.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _redrive_obstacle(id bigint)
 returns text
 language plpgsql

@@ -1,7 +1,5 @@
 -- _replayed_id: returns the id that the job of a dead letter had, or null if that is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any producer can write an id into a payload, and an import does not change it. So the id
 --         counts only if the dead letter has inherited an error from that job (_link_dead_letter).
 create or replace function _replayed_id(letter_id bigint)

@@ -2,7 +2,6 @@
 -- queue.
 --
 -- Locks:  the dead_job rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
 --         imported after it.
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)

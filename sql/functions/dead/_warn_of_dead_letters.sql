@@ -1,7 +1,6 @@
 -- _warn_of_dead_letters: warns if jobs of a queue are in its dead-letter queue, for a call that
 -- named the queue and found nothing.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  It reads only the latest dead letters, so it can miss those in a shared queue.
 create or replace function _warn_of_dead_letters(queue_id bigint)

@@ -1,8 +1,6 @@
 -- _without_obstacles: removes the members that cannot return from the trees of a redrive, unless
 -- the caller has selected them.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The dead jobs below such a dead job are removed too, because they need their parent.
 create or replace function _without_obstacles(members bigint[], selected bigint[])
 returns bigint[]

@@ -1,7 +1,4 @@
 -- blocked_groups: returns the dead jobs that block their group.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function blocked_groups()
 returns table (queue text, group_key text, job_id bigint, error text, dead_at timestamptz)
 language plpgsql

@@ -2,7 +2,6 @@
 -- length, counted from the Unix epoch plus `shift`.
 --
 -- Locks:  the key's row, which the caller already holds.
--- Raises: nothing.
 -- Notes:  A window that an earlier job opened is unchanged.
 create or replace function _align_window(job_id bigint, length interval, shift interval)
 returns void

@@ -1,7 +1,6 @@
 -- _assign_external_id: records the job of an external id that the caller has reserved.
 --
 -- Locks:  the id's row, which the caller already holds.
--- Raises: nothing.
 create or replace function _assign_external_id(queue_id bigint, external_id text, job_id bigint)
 returns void
 language plpgsql

@@ -1,7 +1,6 @@
 -- _assign_key: records the job that holds a dedup key, and opens its window at `since`.
 --
 -- Locks:  the key's row.
--- Raises: nothing.
 -- Notes:  An open window is kept, because it began with the job that this one replaces.
 create or replace function _assign_key(
   queue_id bigint,

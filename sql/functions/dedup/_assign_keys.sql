@@ -1,7 +1,6 @@
 -- _assign_keys: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.
 --
 -- Locks:  the rows of the jobs and keys, which the caller already holds.
--- Raises: nothing.
 -- Notes:  job_ids lists the new jobs in ascending order, and indexes their positions in the batch.
 --         keys and holders have one element for every item; a null holder means that the key was
 --         free.

@@ -2,7 +2,6 @@
 -- opens the request's window if it has one.
 --
 -- Locks:  the key's row, which the caller already holds.
--- Raises: nothing.
 create or replace function _assign_request_key(
   queue_id bigint,
   r job_request,

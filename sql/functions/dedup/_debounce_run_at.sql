@@ -1,7 +1,5 @@
 -- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  old_run_at is null if the job is new or changes lanes. After the deadline a due job keeps
 --         old_run_at, so that further calls do not keep moving it to the end of a backlog.
 create or replace function _debounce_run_at(

@@ -1,7 +1,5 @@
 -- _dedup_window: returns the length of the window that a job opens for its key, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  With debounce, dedup_for is the quiet period before the job runs.
 create or replace function _dedup_window(dedup_mode text, dedup_for interval)
 returns interval

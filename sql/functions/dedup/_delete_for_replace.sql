@@ -3,7 +3,6 @@
 --
 -- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
 --         Its row of retry_state, for which it can wait for a sweep.
--- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
 language plpgsql

@@ -1,7 +1,5 @@
 -- _external_id_holder: returns the live, dead or done job that an external id names, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is stable, so it cannot miss a job that moves between tables.
 --         An id can be assigned through a dedup key to a job that has gone to a dead-letter queue,
 --         or goes there before the producer commits. No row then names the job's successor.

@@ -1,7 +1,4 @@
 -- _forward_external_ids: makes the external ids of a deleted job name the job that succeeds it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _forward_external_ids(old_id bigint, new_id bigint)
 returns void
 language plpgsql

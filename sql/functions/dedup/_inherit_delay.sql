@@ -1,7 +1,6 @@
 -- _inherit_delay: gives a replacement without a run time the delay of the slot holder it replaced.
 --
 -- Locks:  the job's row, which the caller has inserted.
--- Raises: nothing.
 -- Notes:  A slot holder has a due time apart from the position that _replace_job has copied. In the
 --         same group, the replacement also keeps the slot, so that no later job starts first.
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)

@@ -1,8 +1,5 @@
 -- _is_key_held: returns whether _resolve_key would find a job that holds a dedup key, for a caller
 -- that neither replaces it nor has a window. Returns false for a null key.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_key_held(queue_id bigint, key text)
 returns boolean
 language plpgsql

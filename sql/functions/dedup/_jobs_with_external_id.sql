@@ -1,7 +1,4 @@
 -- _jobs_with_external_id: returns the jobs of all queues that an external id names or has named.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_with_external_id(external_id text)
 returns bigint[]
 language plpgsql

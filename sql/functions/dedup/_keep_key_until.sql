@@ -1,8 +1,6 @@
 -- _keep_key_until: returns sweep_at for a key without a window that job_id takes. It is null unless
 -- the row is to outlive the job; see table dedup.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  One job in 101 keeps its dedup row for reuse, and later jobs with that key keep it too. A
 --         frequently used key therefore soon has such a row, and few other keys have one. A
 --         producer above READ COMMITTED keeps no row, because it cannot reuse a row that was

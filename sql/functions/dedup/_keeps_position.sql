@@ -1,8 +1,5 @@
 -- _keeps_position: returns whether a replacement keeps the position of the job that it replaces. It
 -- does unless it sets a run time or another priority, or that job has expired.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _keeps_position(replaced job, r job_request, clock timestamptz)
 returns boolean
 language sql

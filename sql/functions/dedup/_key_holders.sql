@@ -1,7 +1,4 @@
 -- _key_holders: returns the jobs that hold a dedup key in these queues, or in all if none is given.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _key_holders(key text, queue_ids bigint[])
 returns bigint[]
 language plpgsql

@@ -1,7 +1,5 @@
 -- _key_row: returns the row of a dedup key, if there is one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The two bounds with `order by` force a backward scan, which usually finds the newest row
 --         version first. `touched` is false if no later transaction has locked or changed it.
 --         Call it in FROM, where the planner inlines it, as with _watermark.

@@ -1,7 +1,5 @@
 -- _last_replacement: describes the transaction's last row of replacement for a key, if any.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  timing is null if the job has changed since, for example by a claim.
 create or replace function _last_replacement(
   queue_id bigint,

@@ -2,7 +2,6 @@
 -- predecessor to that predecessor, so that later requests still wait for it.
 --
 -- Locks:  the key's row (SKIP LOCKED, as in _release_keys).
--- Raises: nothing.
 -- Notes:  An open window stays with its job, unless that job was cancelled (undone).
 create or replace function _pass_to_predecessor(
   item loose_end,

@@ -1,7 +1,5 @@
 -- _predecessor_of: returns the live job with the same dedup key for which a job waits, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The link is an ordinary one if the producer has named that job in depends_on.
 create or replace function _predecessor_of(job_id bigint, queue_id bigint, key text)
 returns bigint

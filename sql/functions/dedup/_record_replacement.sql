@@ -1,7 +1,5 @@
 -- _record_replacement: records that a trigger has just replaced a job; see table replacement.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Records nothing in a replica session, where the trigger of that table does not fire.
 create or replace function _record_replacement(job_id bigint, calls bigint, timing text)
 returns void

@@ -2,7 +2,6 @@
 --
 -- Locks:  rows of dedup. Skips a row that a producer has locked: that producer is transferring the
 --         key or has found its window open.
--- Raises: nothing.
 -- Notes:  An open window outlives a job that is done or dead, but not one that was cancelled or
 --         purged (undone). A row that _keep_key_until has marked stays for the next job.
 --         Cancelling a job also discards its deferred replacement.

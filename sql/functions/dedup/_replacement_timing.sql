@@ -1,8 +1,6 @@
 -- _replacement_timing: describes how a replacement chooses its run time and retention, or returns
 -- null if the call cannot be deferred; see table replacement.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A call can inherit these values from the previous one, so it supersedes only a call with
 --         the same timing.
 create or replace function _replacement_timing(r job_request, keep_done interval)

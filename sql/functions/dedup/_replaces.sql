@@ -1,7 +1,4 @@
 -- _replaces: returns whether a job with this dedup_mode replaces the job that holds its key.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _replaces(dedup_mode text)
 returns boolean
 language sql

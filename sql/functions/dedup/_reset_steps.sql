@@ -2,7 +2,6 @@
 -- returns the job. If it was waiting, it is due now instead of at the deadline of the wait.
 --
 -- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
--- Raises: nothing.
 -- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
 create or replace function _reset_steps(replaced job)
 returns job

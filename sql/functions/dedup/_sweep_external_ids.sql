@@ -2,7 +2,6 @@
 -- and returns whether more may be due.
 --
 -- Locks:  the first row of each id (SKIP LOCKED), then the other rows that it deletes.
--- Raises: nothing.
 create or replace function _sweep_external_ids(n integer)
 returns boolean
 language plpgsql

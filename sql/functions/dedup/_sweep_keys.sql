@@ -2,7 +2,6 @@
 -- deletes each key, unless its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
--- Raises: nothing.
 -- Notes:  A producer can commit a key whose sweep_at the watermark has already passed. Sweeps miss
 --         that key, but _release_keys deletes it when its job ends.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)

@@ -3,7 +3,6 @@
 --
 -- Locks:  the key's row. Other producers of the key wait; the running job does not, because
 --         _release_keys skips the row.
--- Raises: nothing.
 -- Notes:  A window admits one job, so the key stays with that job once it runs.
 create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
 returns boolean

@@ -1,7 +1,4 @@
 -- _was_claimed: returns whether a job is running or has started.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _was_claimed(job_id bigint)
 returns boolean
 language plpgsql

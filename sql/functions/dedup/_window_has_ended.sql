@@ -1,7 +1,4 @@
 -- _window_has_ended: returns whether a dedup key has had a window that is no longer open.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _window_has_ended(queue_id bigint, key text)
 returns boolean
 language plpgsql

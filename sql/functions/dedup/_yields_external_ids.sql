@@ -1,8 +1,6 @@
 -- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
 -- of a cancelled job. Returns null for any other job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The job's work is not done, so its history must not make a producer drop new work. Only a
 --         job that on_dead has cancelled can keep its ids:
 --         A producer that repeats its calls gets the failed job, or its dead letter, for that job's

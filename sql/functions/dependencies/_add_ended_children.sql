@@ -1,7 +1,6 @@
 -- _add_ended_children: gives new jobs the outcomes of children that ended in another system.
 --
 -- Locks:  the jobs' rows, which the caller already holds.
--- Raises: nothing.
 -- Notes:  Each child gets an unused job id, so it resembles a child that left no history.
 create or replace function _add_ended_children(ids bigint[], children jsonb)
 returns void

@@ -1,8 +1,5 @@
 -- _cancelled_dependents: returns up to n jobs that on_dead has cancelled while they waited for the
 -- given ones, directly or through each other. The nearest come first.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cancelled_dependents(ids bigint[], n integer default null)
 returns bigint[]
 language plpgsql

@@ -1,8 +1,5 @@
 -- _cancelled_for: returns the jobs that on_dead has cancelled while they waited directly for one of
 -- the given jobs, in id order.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cancelled_for(ids bigint[])
 returns bigint[]
 language plpgsql

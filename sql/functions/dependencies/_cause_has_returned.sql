@@ -1,8 +1,6 @@
 -- _cause_has_returned: returns whether a child or dependency of a job that on_dead has cancelled
 -- was redriven or restored since.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  All of them had ended at the cancellation. One that has returned is therefore live, or
 --         has already been acked, which shows only once no failed one is left.
 create or replace function _cause_has_returned(job_id bigint)

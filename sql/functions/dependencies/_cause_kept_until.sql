@@ -1,8 +1,6 @@
 -- _cause_kept_until: returns until when the failures that cancel a job can be undone by a redrive,
 -- or null if none of them can.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The retention of a dead job or dead letter can change, so the result is _until_cause_ends
 --         while one is stored. _review_cancelled_job calculates it again once they are deleted.
 create or replace function _cause_kept_until(job_id bigint)

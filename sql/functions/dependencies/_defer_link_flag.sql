@@ -1,8 +1,5 @@
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _defer_link_flag(job_id bigint)
 returns boolean
 language plpgsql

@@ -1,7 +1,6 @@
 -- _defer_reviews: makes the maintenance of their queues call _review_cancelled_job for these jobs.
 --
 -- Locks:  as _notify_if_idle.
--- Raises: nothing.
 create or replace function _defer_reviews(ids bigint[])
 returns void
 language plpgsql

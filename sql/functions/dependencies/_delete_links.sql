@@ -1,7 +1,6 @@
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
--- Raises: nothing.
 -- Notes:  For a dead letter, it also deletes the links of the job that died. No redrive can then
 --         restore the jobs that this death has cancelled, so maintenance reviews them.
 create or replace function _delete_links(ids bigint[])

@@ -1,7 +1,4 @@
 -- _failed_dependency: returns a dead or cancelled job that prevents this job from running, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failed_dependency(job_id bigint, on_dead text)
 returns bigint
 language plpgsql

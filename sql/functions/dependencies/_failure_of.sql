@@ -1,7 +1,5 @@
 -- _failure_of: describes how a child or dependency of a job has failed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If _cancel_dependent cancelled it, its link already describes the job that failed first.
 create or replace function _failure_of(job_id bigint, failed_id bigint)
 returns text

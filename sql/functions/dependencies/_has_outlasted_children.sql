@@ -1,7 +1,5 @@
 -- _has_outlasted_children: returns whether a job has children, and all of them have ended.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A parent that a wait woke early has children = 0. A release or retry evaluates it again
 --         once this is true, so that its handler learns of the children.
 create or replace function _has_outlasted_children(job_id bigint)

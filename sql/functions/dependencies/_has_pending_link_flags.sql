@@ -1,7 +1,5 @@
 -- _has_pending_link_flags: returns whether _pending_link_flags has any job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every ack makes this test, so it does not parse the list. While it is true, a job can
 --         have links although its `linked` flag is not set.
 create or replace function _has_pending_link_flags()

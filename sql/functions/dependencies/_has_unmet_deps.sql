@@ -1,7 +1,5 @@
 -- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Stable, so it uses the snapshot of the calling statement.
 create or replace function _has_unmet_deps(job_id bigint, on_dead text)
 returns boolean

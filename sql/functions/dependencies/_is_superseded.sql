@@ -2,8 +2,6 @@
 -- that of an ancestor. Such a job cannot return, because the new tree does its work. Neither can a
 -- job that _cancel_superseded has cancelled for its successor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _supersede marks only the job that had the id, and not its descendants.
 create or replace function _is_superseded(job_id bigint)
 returns boolean

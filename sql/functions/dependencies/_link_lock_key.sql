@@ -1,7 +1,4 @@
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _link_lock_key()
 returns bigint
 language sql

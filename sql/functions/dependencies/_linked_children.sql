@@ -1,7 +1,5 @@
 -- _linked_children: returns the ids of a job's first n children after an id, in id order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
 --         If direction is -1, the order is descending.
 create or replace function _linked_children(

@@ -1,7 +1,4 @@
 -- _linked_parent: returns the id of the job that has a link to this child, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _linked_parent(child_id bigint)
 returns bigint
 language plpgsql

@@ -2,7 +2,6 @@
 -- is final.
 --
 -- Locks:  none. The caller has locked the job's row.
--- Raises: nothing.
 -- Notes:  As in _evaluate_dependencies, a job without a group then needs no turn.
 create or replace function _mark_evaluated(job_id bigint, n bigint)
 returns void

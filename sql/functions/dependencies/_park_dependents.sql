@@ -1,7 +1,6 @@
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
 -- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  A prerequisite is a child or a dependency. It is locked and flagged before the job is
 --         parked on it, so that the transaction that ends it sees the parked job.
 create or replace function _park_dependents(ids bigint[])

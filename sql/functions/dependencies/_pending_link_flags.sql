@@ -1,7 +1,5 @@
 -- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it.
 create or replace function _pending_link_flags()
 returns bigint[]

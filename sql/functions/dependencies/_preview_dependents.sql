@@ -1,8 +1,6 @@
 -- _preview_dependents: returns the outcomes that the jobs which on_dead has cancelled would have if
 -- the given jobs returned. It lists one batch.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The outcome is null for a job that has another failed prerequisite.
 create or replace function _preview_dependents(returned bigint[])
 returns table (job_id bigint, outcome text)

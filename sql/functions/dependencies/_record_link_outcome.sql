@@ -2,7 +2,6 @@
 -- ids must ascend; results and errors parallel ids.
 --
 -- Locks:  the link rows; as _unpark_dependents. For failures, briefly tries _link_lock_key.
--- Raises: nothing.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,

@@ -2,7 +2,6 @@
 -- their children.
 --
 -- Locks:  as _register_producer, _unpark_group_jobs and _park_dependents.
--- Raises: nothing.
 -- Notes:  A parent frees its group slot, since its children may be in the same group. Waits that it
 --         leaves open no longer wake it.
 create or replace function _reinsert_parents(parents job[])

@@ -2,7 +2,6 @@
 -- for returning children in case it returns too. Returns false for any other parent.
 --
 -- Locks:  the links of the children, whose rows the caller has just inserted.
--- Raises: nothing.
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql

@@ -1,8 +1,6 @@
 -- _restore_obstacle: returns why a cancelled job cannot return to its queue, as an outcome of
 -- change_jobs, or null. The dead jobs in `redriven` count as live.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It does not examine the dedup key.
 create or replace function _restore_obstacle(ended done_job, redriven bigint[])
 returns text

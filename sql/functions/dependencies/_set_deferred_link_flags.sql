@@ -1,7 +1,4 @@
 -- _set_deferred_link_flags: sets the result of _pending_link_flags for this transaction.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_deferred_link_flags(ids bigint[])
 returns text
 language sql

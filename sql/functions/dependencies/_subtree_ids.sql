@@ -1,7 +1,5 @@
 -- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Jobs parked on a dependency come last, highest id first, because a transaction that ends
 --         a child locks its parent next. All other jobs are in ascending id order.
 create or replace function _subtree_ids(ids bigint[])

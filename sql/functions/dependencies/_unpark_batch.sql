@@ -1,7 +1,4 @@
 -- _unpark_batch: the number of a job's dependents that one row of passed_over covers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unpark_batch()
 returns integer
 language sql

@@ -1,7 +1,6 @@
 -- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
 -- Locks:  as _unpark_waiting_jobs.
--- Raises: nothing.
 -- Notes:  It unparks one batch, plus one job for each given job, so that a large ack_many defers no
 --         parent. It reads the other dependents once, to defer them in their own queues.
 create or replace function _unpark_dependents(ended bigint[])

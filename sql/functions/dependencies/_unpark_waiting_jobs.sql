@@ -3,7 +3,6 @@
 --
 -- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
 --         _register_job_lanes.
--- Raises: nothing.
 -- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again.
 --         Locked jobs and those beyond n get one row of passed_over for each queue and batch. The
 --         row has the batch's first id, so that _unpark_deferred_dependents reads no other batch.

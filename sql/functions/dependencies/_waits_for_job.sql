@@ -1,7 +1,4 @@
 -- _waits_for_job: returns whether a job is other_id, or cannot end before that job has ended.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _waits_for_job(job_id bigint, other_id bigint)
 returns boolean
 language plpgsql

@@ -1,6 +1,5 @@
 -- _warn_of_failed_dependency: warns a producer that the existing job which it gets will not run.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  Such a job still absorbs new work while another of its prerequisites can run. A pipeline
 --         that is started again passes depends_on, so other calls skip the check.

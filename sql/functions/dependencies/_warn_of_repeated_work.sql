@@ -1,7 +1,6 @@
 -- _warn_of_repeated_work: warns if a superseded job has waited, directly or through other jobs, for
 -- one of the jobs that return to their queues.
 --
--- Locks:  none.
 -- Raises: the warning 01JQ1.
 -- Notes:  A dependency can serve other jobs too, and a dead letter needs no parent, so both return.
 --         The search reads the nearest 100 waiting jobs of each, and ends at the tenth finding.

@@ -1,7 +1,5 @@
 -- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _backlog_hint(queue_id bigint, usual text)
 returns setof text

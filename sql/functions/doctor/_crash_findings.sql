@@ -1,7 +1,4 @@
 -- _crash_findings: returns doctor's findings about jobs that keep crashing.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _crash_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

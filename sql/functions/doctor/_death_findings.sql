@@ -1,7 +1,5 @@
 -- _death_findings: returns doctor's findings about jobs that died of expired leases.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the last 100 dead jobs of each queue.
 create or replace function _death_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)

@@ -1,8 +1,6 @@
 -- _ended_by_lease: returns 'expiry' or 'max_run_time' if an attempt with this error ended with its
 -- lease, and otherwise null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead job keeps no other record of this. _expiry_errors and _fatal_crash_error write
 --         these errors.
 create or replace function _ended_by_lease(error text)

@@ -1,7 +1,5 @@
 -- _expired_lease_hint: returns the start of doctor's advice for a job whose leases keep expiring.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The database cannot tell a crash from a run that outlasts its lease, so this names both.
 create or replace function _expired_lease_hint()
 returns text

@@ -1,8 +1,5 @@
 -- _failure_threshold: returns the number of attempts from which doctor reports that a job keeps
 -- failing.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failure_threshold()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _follow_up_findings: returns the findings of doctor about on_failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

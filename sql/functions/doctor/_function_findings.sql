@@ -1,8 +1,6 @@
 -- _function_findings: returns doctor's findings about functions that were changed, added,
 -- dropped or overloaded.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The database has no copy of the released definitions, so the hint names the source file.
 --         A function that is created again is open to PUBLIC until repair has run.
 create or replace function _function_findings()

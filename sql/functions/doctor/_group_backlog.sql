@@ -1,8 +1,6 @@
 -- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
 -- state. Running, scheduled and suspended jobs do not count.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It skips at most 100 jobs that do not count in each state.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_backlog(

@@ -1,8 +1,5 @@
 -- _group_findings: returns doctor's findings about groups that are paused without end, or have more
 -- jobs than their rate allows in an hour.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

@@ -1,8 +1,6 @@
 -- _group_stall: returns one row if a backlog of a queue waits for the slots of groups. key is the
 -- group with most of these jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _group_stall(target queue, clock timestamptz)
 returns table (key text, jobs bigint, duration interval)

@@ -1,8 +1,6 @@
 -- _has_evidence_of_claims: returns one row, which is true if a consumer has claimed from the queue
 -- since the given time, even one that does not call report_worker.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,

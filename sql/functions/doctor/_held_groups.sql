@@ -1,8 +1,6 @@
 -- _held_groups: returns the groups of a queue whose jobs have waited for 15 minutes while failing
 -- jobs held all their slots. job_id is the one that began to fail last.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It examines up to 10 slots of each group that _parked_groups finds.
 create or replace function _held_groups(target queue, clock timestamptz)
 returns table (key text, job_id bigint, duration interval)

@@ -1,7 +1,6 @@
 -- _history_findings: returns doctor's finding about expired history that nobody sweeps.
 --
 -- Locks:  reads the history tables, but only if no sweep has started for an hour.
--- Raises: nothing.
 -- Notes:  Reads the two ends of one index per partition.
 create or replace function _history_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)

@@ -1,7 +1,4 @@
 -- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

@@ -1,7 +1,4 @@
 -- _is_declared_shared: returns whether the schema's comment says that an application shares it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_declared_shared()
 returns boolean
 language sql

@@ -1,8 +1,6 @@
 -- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
 -- and failing jobs and steps.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
 --         first due jobs and the first scheduled ones, where retried jobs wait. A retry
 --         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.

@@ -1,8 +1,5 @@
 -- _lane_sample_size: returns how many due jobs of a lane, and how many scheduled ones, doctor and
 -- stall_metrics examine.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lane_sample_size()
 returns integer
 language sql

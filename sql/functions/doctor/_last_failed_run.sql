@@ -1,8 +1,6 @@
 -- _last_failed_run: returns the times of a job's last two failures, and for how long the last
 -- failed attempt ran. It returns no row unless both are recorded. run_time is null if unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A failure stores no run time. The time is exact if a heartbeat has stored the attempt's
 --         start. Otherwise it is a low estimate from the workers' reports of the last hour.
 --         An attempt that was killed after announce_stop is never the last failure. It can be the

@@ -1,8 +1,6 @@
 -- _latest_failures: returns the last n entries of a job's error history, without the attempts that
 -- were killed after announce_stop.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _latest_failures(id bigint, n integer)
 returns table (number bigint, failed_at timestamptz)

@@ -1,7 +1,5 @@
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The dashboard turns this filter into a link.
 create or replace function _listing_hint(filter jsonb)
 returns text

@@ -1,8 +1,6 @@
 -- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
 -- row for each task. usual is the task's mean run time, or null if too few runs were reported.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without a usual time, the limit is the job's max_run_time, or else an hour.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)

@@ -1,8 +1,5 @@
 -- _mean_failed_seconds: returns the lowest possible mean time of a minute's failed runs, or null if
 -- none failed. It assumes that every other run took as long as the longest one.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _mean_failed_seconds(m task_minute)
 returns double precision
 language sql

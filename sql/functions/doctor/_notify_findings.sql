@@ -1,8 +1,6 @@
 -- _notify_findings: returns doctor's finding about sessions that keep waiting for the lock of
 -- NOTIFY.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each wait is short, and the server keeps no record of it, so only repeated samples show
 --         that contention lasts. They span more time than consumers need to follow wait_advice.
 create or replace function _notify_findings()

@@ -1,7 +1,5 @@
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  PostgreSQL does not record when it assigned an id, but the time series does. The result
 --         is the age of an id from at least five minutes ago, or 100,000 if there is no such id.
 create or replace function _old_xid_age(clock timestamptz)

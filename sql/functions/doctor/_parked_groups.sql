@@ -1,8 +1,6 @@
 -- _parked_groups: returns the groups of a queue in which jobs wait for a slot. since is when the
 -- first of these jobs was due.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only parked jobs count, because the others are ready and belong to the ordinary backlog.
 --         It reads the first n and the last 1,000 of each lane's parked and suspended jobs. Paused
 --         and exhausted groups have their own findings.

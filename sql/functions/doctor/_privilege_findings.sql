@@ -1,7 +1,5 @@
 -- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
 --         must grant functions again, it does so in the transaction that revokes them, so that no
 --         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.

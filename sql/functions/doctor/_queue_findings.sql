@@ -1,7 +1,4 @@
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

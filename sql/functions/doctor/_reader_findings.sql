@@ -1,8 +1,6 @@
 -- _reader_findings: returns a finding of doctor for each role that can read payloads without the
 -- capability observer or admin.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Backups and monitoring need such access, so the severity fails no deployment. Besides a
 --         grant, it can come from a default privilege or from pg_read_all_data.
 create or replace function _reader_findings()

@@ -1,7 +1,5 @@
 -- _recent_death_findings: returns doctor's findings about queues whose jobs are dying now.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  death_count has a few rows for each queue, and includes the dead letters that a consumer
 --         has already taken.
 create or replace function _recent_death_findings()

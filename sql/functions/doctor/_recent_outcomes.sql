@@ -1,8 +1,5 @@
 -- _recent_outcomes: returns how many attempts in a queue the workers have reported as completed and
 -- as retried, in the last `minutes` minutes including the current one.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _recent_outcomes(
   queue_id bigint,
   minutes integer,

@@ -1,7 +1,5 @@
 -- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)

@@ -1,7 +1,4 @@
 -- _schedule_findings: returns the findings of doctor about schedules.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

@@ -1,7 +1,5 @@
 -- _sharing_declaration: returns the words that begin the comment of a shared schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  prelude.sql and remove.sql repeat the words, because they run while this function
 --         does not exist.
 create or replace function _sharing_declaration()

@@ -1,8 +1,6 @@
 -- _skipping_schedules: returns the schedules that have skipped their last three ticks, and have not
 -- enqueued a job for a minute.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The ticks since the last run are computed, because a schedule stores only its last skip.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _skipping_schedules(clock timestamptz)

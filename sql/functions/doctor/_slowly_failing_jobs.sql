@@ -1,8 +1,6 @@
 -- _slowly_failing_jobs: returns the running and retrying jobs that keep failing after long
 -- attempts. run_time is that of the last failed attempt, and duration is the time since the first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Only failed attempts are judged, so a job is returned both during and between attempts.
 --         Attempts that were killed after announce_stop do not count as failed.
 create or replace function _slowly_failing_jobs(clock timestamptz)

@@ -1,8 +1,6 @@
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every role sees the transaction ids of a session, but not when its transaction began.
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)

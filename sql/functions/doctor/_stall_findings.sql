@@ -1,8 +1,5 @@
 -- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs,
 -- failing jobs that hold groups or slots, and schedules that skip their ticks.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _stall_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql

@@ -1,7 +1,5 @@
 -- _step_findings: returns doctor's findings about queues whose steps keep using their own attempts.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a job is not `retrying`, so _retry_findings omits it. This function examines the
 --         given jobs, so that it needs no scan besides those of _job_findings.
 create or replace function _step_findings(ids bigint[])

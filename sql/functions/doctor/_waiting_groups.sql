@@ -1,7 +1,5 @@
 -- _waiting_groups: returns the keys of the groups whose jobs may be waiting for a pause or a rate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A group that a claim has held has a postponed job, and the jobs of the others are still
 --         due in their lanes. It reads 10,000 groups of the first kind, and 1,000 jobs of each
 --         lane. A paused group without jobs costs nothing.

@@ -1,7 +1,6 @@
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
--- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
 --         jobs must be waiting for the worker. Only the time up to its last report counts, because
 --         reports can be an hour apart.

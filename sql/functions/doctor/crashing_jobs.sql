@@ -1,7 +1,5 @@
 -- crashing_jobs: returns the live jobs that keep crashing.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text.
 create or replace function crashing_jobs()
 returns table (queue text, task text, job_id bigint, crashes integer)

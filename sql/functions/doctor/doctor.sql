@@ -1,7 +1,6 @@
 -- doctor: reports current and impending problems, each with a remedy.
 --
 -- Locks:  as _worker_findings and _history_findings.
--- Raises: nothing.
 -- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
 --         finding needs a row in docs/reference/findings.md, and a test.
 create or replace function doctor()

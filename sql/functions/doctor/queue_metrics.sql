@@ -1,7 +1,5 @@
 -- queue_metrics: returns the figures of all queues that a metrics exporter needs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text.
 create or replace function queue_metrics()
 returns table (

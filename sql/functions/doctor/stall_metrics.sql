@@ -1,7 +1,5 @@
 -- stall_metrics: returns how long each kind of stall has lasted in each queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A worker may call it, so it must return no payload, key or error text. It looks for
 --         unknown tasks in the same jobs as _job_findings.
 create or replace function stall_metrics()

@@ -1,8 +1,6 @@
 -- _has_successor: returns whether another release of a schedule's application has removed or
 -- replaced the schedule, and serves its queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  That release may lack a queue of the last declarer, which then never has a worker again.
 create or replace function _has_successor(declared declared_schedule, clock timestamptz)
 returns boolean

@@ -2,7 +2,6 @@
 --
 -- Locks:  the rows of declared_schedule and schedule that change (SKIP LOCKED). The worker's next
 --         report handles the skipped ones.
--- Raises: nothing.
 create or replace function _record_declarer(report schedule_report, clock timestamptz)
 returns void
 language plpgsql

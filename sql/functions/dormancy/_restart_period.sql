@@ -1,8 +1,5 @@
 -- _restart_period: returns how long a schedule that becomes dormant keeps its ticks, in case its
 -- workers are only restarting.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _restart_period(
   declared declared_schedule,
   declarer_is_silent boolean,

@@ -3,7 +3,6 @@
 --
 -- Locks:  the row of declared_schedule, if it changes (SKIP LOCKED); as _revive_schedule and
 --         _delete_dormant_schedules.
--- Raises: nothing.
 -- Notes:  A restart looks like a removal if another service serves the same queues. The schedule
 --         therefore stops at once, but keeps its ticks until restart_until.
 create or replace function _review_schedule(

@@ -1,8 +1,5 @@
 -- _unreported_declarers: returns the workers that may declare a schedule without reporting it, and
 -- have not stopped.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _unreported_declarers(declared declared_schedule)
 returns setof worker_report
 language plpgsql

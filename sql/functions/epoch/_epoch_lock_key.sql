@@ -1,7 +1,4 @@
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _epoch_lock_key()
 returns bigint
 language sql

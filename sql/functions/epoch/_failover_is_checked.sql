@@ -1,7 +1,4 @@
 -- _failover_is_checked: returns whether this session has called _handle_failover.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _failover_is_checked()
 returns boolean
 language sql

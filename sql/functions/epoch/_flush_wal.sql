@@ -1,6 +1,5 @@
 -- _flush_wal: flushes the WAL to disk without a commit.
 --
--- Locks:  none.
 -- Raises: what an event trigger raises for CREATE SEQUENCE.
 -- Notes:  Before version 17, PostgreSQL has no function for this. It does write the initial state
 --         of a new unlogged sequence to disk at once, and must flush the WAL first.

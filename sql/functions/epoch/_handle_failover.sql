@@ -5,7 +5,6 @@
 --         Other sessions wait for the new epoch, not for that transaction.
 --         ROW EXCLUSIVE on lost_ids until the transaction ends, so set_storage cannot change the
 --         storage during the check.
--- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
 --         or claims.
 create or replace function _handle_failover()

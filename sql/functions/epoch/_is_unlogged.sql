@@ -1,7 +1,4 @@
 -- _is_unlogged: returns whether set_storage has made this installation unlogged.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_unlogged()
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _record_failover_check: makes _failover_is_checked true for this session.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_failover_check(wal_timeline bigint)
 returns text
 language sql

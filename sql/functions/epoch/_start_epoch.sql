@@ -1,7 +1,6 @@
 -- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
 --
 -- Locks:  none; the caller holds _epoch_lock_key.
--- Raises: nothing.
 -- Notes:  A rollback does not undo this. The skip stops at the last id of the shard, so that claims
 --         still work there.
 create or replace function _start_epoch(step bigint, at_least bigint)

@@ -1,7 +1,5 @@
 -- _wal_timeline: returns the server's WAL timeline, counted from 0.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The timeline rises with each promotion or point-in-time recovery, after which the server
 --         can reissue ids and tokens from lost commits. Returns 0 if the server does not expose WAL
 --         file names (Aurora).

@@ -1,8 +1,6 @@
 -- _candidate_groups: returns the keys of the groups that may be the largest of a queue, most likely
 -- first, and whether these are all its groups.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index orders groups by size, so it combines the first keys of the queue with the 100
 --         most frequent groups of each of two samples.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)

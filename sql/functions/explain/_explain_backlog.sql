@@ -1,7 +1,5 @@
 -- _explain_backlog: returns how many due jobs precede a job in claim order, and the first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Stops at 1,000 jobs. Some of them may have to wait for their own group or prerequisites.
 --         Under round robin, only higher priorities are certain to precede a job with a group.
 create or replace function _explain_backlog(subject job, clock timestamptz)

@@ -1,8 +1,6 @@
 -- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
 -- or rate, and a live job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows the order of _next_in_groups.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)

@@ -1,7 +1,5 @@
 -- _explain_limits: returns the limits that a queue has reached.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows _lock_limit_usage. Between setting a limit and the next successful claim there is
 --         no throttle row, and the leases are sought among the first jobs of each lane.
 create or replace function _explain_limits(target queue, clock timestamptz)

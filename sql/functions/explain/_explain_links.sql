@@ -1,7 +1,5 @@
 -- _explain_links: returns the child or dependency that keeps a job from running, if there is one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Follows _has_unmet_deps, but reads only the link to waits_for and about 1,000 others.
 create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)

@@ -1,7 +1,4 @@
 -- _explain_next_in_group: returns the main reason why a group does not start its next job, if any.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _explain_next_in_group(
   queue_id bigint,
   key text,

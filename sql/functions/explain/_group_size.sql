@@ -1,8 +1,6 @@
 -- _group_size: returns one row with the number of a group's live jobs, up to n, and how many of
 -- those are running.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads job_line backward, because the entries of finished jobs precede the others.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_size(

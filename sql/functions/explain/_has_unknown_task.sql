@@ -1,7 +1,5 @@
 -- _has_unknown_task: returns whether the last worker that claimed a job did not know its task.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The job must have no lease. After a day, _postpone retries the job instead of releasing
 --         it. A job that has reached a wait since then keeps its last error.
 --         The planner inlines this function, so the caller's settings apply.

@@ -1,8 +1,5 @@
 -- _pending_wait: returns the wait that has neither its signal nor reached its deadline, if the job
 -- has one. sets_run_time says whether the job is due at the time that this wait chose.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
 returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
 language plpgsql

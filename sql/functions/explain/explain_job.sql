@@ -1,6 +1,5 @@
 -- explain_job: returns the reasons why a job is not running.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Stable, so all reasons come from one snapshot. Parking is lazy, so the reasons follow
 --         from the rules of claim and not from the job's state.

@@ -1,6 +1,5 @@
 -- job_links: returns the links around a job, breadth first.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null or n is not between 1 and 1000.
 create or replace function job_links(job_id bigint, n integer default 100)
 returns setof job_link

@@ -1,6 +1,5 @@
 -- largest_groups: returns the groups of a queue that have most jobs, and what holds each back.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null or an argument out of range.
 create or replace function largest_groups(
   queue text,

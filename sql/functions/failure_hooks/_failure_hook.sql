@@ -1,7 +1,5 @@
 -- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
 create or replace function _failure_hook(job_id bigint, redrives integer)
 returns jsonb

@@ -1,8 +1,6 @@
 -- _missing_follow_up_queues: returns each queue that does not exist although the on_failure of a
 -- schedule or a live job names it, with one such schedule or job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index has the queue, so only the newest n rows of failure_hook are read.
 create or replace function _missing_follow_up_queues(n integer)
 returns table (queue text, named_by text)

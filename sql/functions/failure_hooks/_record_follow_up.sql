@@ -1,8 +1,5 @@
 -- _record_follow_up: records the follow-up job of a death. A null follow_up_id means that it could
 -- not be enqueued.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_follow_up(
   job_id bigint,
   letter_id bigint,

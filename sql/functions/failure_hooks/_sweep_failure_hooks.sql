@@ -2,7 +2,6 @@
 -- die, and returns whether more may be due.
 --
 -- Locks:  the rows of failure_hook (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_failure_hooks(n integer)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- its dead letter is stored, and returns whether more may be due.
 --
 -- Locks:  the rows of follow_up (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_follow_ups(n integer)
 returns boolean
 language plpgsql

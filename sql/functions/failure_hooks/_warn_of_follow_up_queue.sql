@@ -1,7 +1,4 @@
 -- _warn_of_follow_up_queue: warns if the on_failure of `named_by` names a missing queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _warn_of_follow_up_queue(queue text, named_by text)
 returns void
 language plpgsql

@@ -1,7 +1,6 @@
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
 -- Locks:  the job rows and a failed link of each (SKIP LOCKED); as _cancel_dependent.
--- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
 --         continues when that job is redriven or when resume is called.

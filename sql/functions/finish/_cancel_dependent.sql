@@ -1,7 +1,6 @@
 -- _cancel_dependent: cancels a locked job because a child or dependency has failed.
 --
 -- Locks:  as _clean_up_jobs.
--- Raises: nothing.
 -- Notes:  Nobody asked for this cancellation, so history keeps the job as long as a redrive can
 --         undo its cause, and at least for its keep_done. Its links stay as long as its history.
 create or replace function _cancel_dependent(dependent job, failed_id bigint)

@@ -2,7 +2,6 @@
 -- job has no lease. It repeats this for the predecessor of each job that it cancels.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _cancel_superseded.
--- Raises: nothing.
 -- Notes:  An attempt that ends while the producer's transaction is open cannot see the successor.
 --         A job that is skipped runs once more, and its successor waits.
 create or replace function _cancel_if_queued(job_id bigint)

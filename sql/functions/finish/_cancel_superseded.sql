@@ -3,7 +3,6 @@
 --
 -- Locks:  as _finish_jobs. The caller has locked the jobs. It waits for a transaction that has sent
 --         a successor a signal with the same name as one that is passed on.
--- Raises: nothing.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         The result is as if the request had come a moment later and had replaced the job.
 --         A job stays if its cancellation would fail a parent or a dependent, or would leave the

@@ -2,7 +2,6 @@
 --
 -- Locks:  as _delete_links, _record_link_outcome, _pass_to_predecessor and
 --         _release_keys_and_slots.
--- Raises: nothing.
 -- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
 --         that the DELETE waited for. outcome is acked, dead or cancelled. results and errors
 --         parallel ids, which must ascend. items come from _cleanup_item.

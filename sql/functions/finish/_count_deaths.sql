@@ -1,7 +1,6 @@
 -- _count_deaths: adds to the number of jobs that have died in a queue.
 --
 -- Locks:  the queue's rows of death_count (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Above READ COMMITTED, locking a row that another transaction has changed is an error.
 --         Such a transaction therefore updates only its own row, and may fail to absorb others.
 create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)

@@ -1,7 +1,4 @@
 -- _count_deferred_unparks: counts a queue's rows of passed_over, up to `bound`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_deferred_unparks(queue_id bigint, bound bigint)
 returns bigint
 language plpgsql

@@ -2,7 +2,6 @@
 -- It deletes up to n rows of each table, or all if n is null.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  drop_queue deletes subscriptions and dedup keys itself, before it locks jobs.
 create or replace function _delete_queue_rows(queue_id bigint, n integer)
 returns void

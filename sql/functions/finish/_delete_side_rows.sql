@@ -1,7 +1,6 @@
 -- _delete_side_rows: deletes the side rows of jobs that are no longer stored in any table.
 --
 -- Locks:  those rows (SKIP LOCKED), and of an error history only the first row.
--- Raises: nothing.
 -- Notes:  _sweep_side_rows later deletes the rows that this skips. It also deletes external ids,
 --         which precede jobs in the lock order and are free once their job is gone.
 create or replace function _delete_side_rows(ids bigint[])

@@ -1,7 +1,6 @@
 -- _finish_jobs: cleans up after acked or cancelled jobs and writes their history.
 --
 -- Locks:  as _requeue_parents and _clean_up_jobs.
--- Raises: nothing.
 -- Notes:  `ended` holds rows that the caller has deleted, so no job is locked twice. results
 --         parallels ids, which must ascend.
 create or replace function _finish_jobs(

@@ -2,7 +2,6 @@
 -- is its dead letter or, with `replay`, the replay of a dead letter.
 --
 -- Locks:  as _forward_steps. Other rows are copied, because moving them could wait for a sweep.
--- Raises: nothing.
 -- Notes:  Options are not copied; they are part of a dead letter's payload.
 create or replace function _forward_side_rows(old_id bigint, new_id bigint, replay boolean)
 returns void

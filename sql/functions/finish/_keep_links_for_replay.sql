@@ -2,7 +2,6 @@
 -- children, dependencies or dependents. old_ids parallels letter_ids.
 --
 -- Locks:  the dead letters, which the caller has just inserted.
--- Raises: nothing.
 -- Notes:  Call it after _record_link_outcome, whose tombstone stands for uncommitted dependents.
 create or replace function _keep_links_for_replay(letter_ids bigint[], old_ids bigint[])
 returns void

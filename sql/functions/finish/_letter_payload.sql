@@ -1,6 +1,5 @@
 -- _letter_payload: returns the payload of the dead letter of a job.
 --
--- Locks:  none.
 -- Raises: 54000 or 54001 if the payload and headers do not fit. jsonb is limited to 256 MB, and
 --         building a value needs more stack than parsing it.
 -- Notes:  restore_data has the settings that applied to the job, including those of its queue,

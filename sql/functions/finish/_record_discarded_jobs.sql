@@ -2,7 +2,6 @@
 -- left history early.
 --
 -- Locks:  the new rows of discarded_job.
--- Raises: nothing.
 -- Notes:  Call it after _delete_side_rows.
 create or replace function _record_discarded_jobs(ids bigint[])
 returns void

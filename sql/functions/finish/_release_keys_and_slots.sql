@@ -2,7 +2,6 @@
 -- the idle consumers of queues with max_running.
 --
 -- Locks:  as _release_keys, _unpark_group_jobs and _notify_if_idle.
--- Raises: nothing.
 -- Notes:  `undone` means that the jobs were cancelled, which also ends their dedup windows.
 create or replace function _release_keys_and_slots(items loose_end[], undone boolean default false)
 returns void

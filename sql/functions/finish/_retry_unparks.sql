@@ -4,7 +4,6 @@
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
 --         _recheck_groups.
--- Raises: nothing.
 -- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
 returns bigint

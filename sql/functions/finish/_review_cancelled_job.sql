@@ -3,7 +3,6 @@
 --
 -- Locks:  the history row, the live parent and the failed links (SKIP LOCKED); as
 --         _restore_cancelled_job and _delete_side_rows.
--- Raises: nothing.
 -- Notes:  Returns `restored`, `locked`, the obstacle to a restore, `unchanged`, or `shortened` for
 --         a retention. Returns null if the job is not cancelled any more.
 create or replace function _review_cancelled_job(job_id bigint)

@@ -2,7 +2,6 @@
 -- cancelled because of a job that it has changed. It makes up to n calls, and defers the others.
 --
 -- Locks:  as _review_cancelled_job and _defer_reviews.
--- Raises: nothing.
 -- Notes:  A job with several prerequisites can have several rows. Locked jobs are deferred too.
 create or replace function _review_cancelled_jobs(ids bigint[], n integer)
 returns table (job_id bigint, outcome text)

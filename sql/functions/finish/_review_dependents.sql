@@ -2,7 +2,6 @@
 -- the caller has just redriven, restored or deleted. Returns the rows of _review_cancelled_jobs.
 --
 -- Locks:  as _review_cancelled_jobs.
--- Raises: nothing.
 -- Notes:  It handles one batch, plus one job for each given job. Maintenance handles the others.
 create or replace function _review_dependents(ids bigint[])
 returns table (job_id bigint, outcome text)

@@ -2,7 +2,6 @@
 -- allows, beginning at first_id, and defers the others. Returns the number of links read.
 --
 -- Locks:  as _review_within_budget.
--- Raises: nothing.
 -- Notes:  One row of passed_over covers all the others. It has the negated id of the first.
 create or replace function _review_next_dependents(queue_id bigint, job_id bigint, first_id bigint)
 returns integer

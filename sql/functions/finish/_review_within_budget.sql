@@ -1,7 +1,6 @@
 -- _review_within_budget: calls _review_cancelled_jobs for maintenance.
 --
 -- Locks:  as _review_cancelled_jobs.
--- Raises: nothing.
 -- Notes:  A restore can wait for the producer that holds a dedup key. Maintenance must not, so it
 --         then defers all the jobs.
 create or replace function _review_within_budget(ids bigint[])

@@ -1,7 +1,5 @@
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  origin is the queue in which the job died, or null if the job is not a dead letter. exact
 --         is false in every row if the scan reached the bound.
 create or replace function _scan_dead_letters(queue_id bigint, bound integer)

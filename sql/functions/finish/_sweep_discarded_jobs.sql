@@ -3,7 +3,6 @@
 --
 -- Locks:  the rows of discarded_job and the first rows of external ids (SKIP LOCKED); as
 --         _delete_side_rows.
--- Raises: nothing.
 create or replace function _sweep_discarded_jobs(n integer)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- stored, and returns whether more may be due.
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
 -- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
 create or replace function _sweep_side_rows(n integer)
 returns boolean

@@ -1,8 +1,5 @@
 -- _undo_wait_times: returns cancelled jobs for the history. A future run time that a wait has set
 -- is replaced with the start of that wait.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _undo_wait_times(ended job[], clock timestamptz)
 returns job[]
 language plpgsql

@@ -2,7 +2,6 @@
 -- ended job, and returns their number.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs and _review_within_budget.
--- Raises: nothing.
 -- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
 --         an import, or one stored before release 0003, has no first id and covers all dependents.
 --         So does a row of _defer_reviews, which names a cancelled job. A row with a negative

@@ -3,7 +3,6 @@
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
 --         _unpark_group_jobs. The caller holds the group locks.
--- Raises: nothing.
 -- Notes:  1. Count the attempts. Those in the same hundredth of the interval share a bucket, and
 --            count until the last of them stops counting. The buckets stay in ascending order if
 --            the clock is set back.

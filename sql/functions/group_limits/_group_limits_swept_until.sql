@@ -1,8 +1,5 @@
 -- _group_limits_swept_until: returns where this session's last complete _sweep_group_limits ended,
 -- or null if there was none.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_limits_swept_until()
 returns timestamptz
 language sql

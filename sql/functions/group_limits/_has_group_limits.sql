@@ -1,8 +1,6 @@
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply. `offset 0` keeps it
 --         from hashing a whole table when the caller examines many queues.
 create or replace function _has_group_limits(queue_id bigint)

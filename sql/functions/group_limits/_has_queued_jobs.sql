@@ -1,7 +1,5 @@
 -- _has_queued_jobs: returns whether a group has a due job that is neither parked nor a holder.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads backward, because the entries of parked jobs precede the others.
 create or replace function _has_queued_jobs(queue_id bigint, key text, clock timestamptz)
 returns boolean

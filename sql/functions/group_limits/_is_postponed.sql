@@ -1,7 +1,5 @@
 -- _is_postponed: returns one row, which is true if _hold_group set the job's run_at.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _is_postponed(
   queue_id bigint,

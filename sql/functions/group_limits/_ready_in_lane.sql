@@ -1,8 +1,6 @@
 -- _ready_in_lane: examines the first n due jobs of a lane that have no valid lease. It returns how
 -- many are ready and since when, and how many belong to a paused or exhausted group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The limits of each group are read once.
 create or replace function _ready_in_lane(
   target queue,

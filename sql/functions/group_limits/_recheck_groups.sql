@@ -2,7 +2,6 @@
 -- passed_over. Returns the number of jobs that it unparked.
 --
 -- Locks:  tests the queue's parking lock; as _wake_postponed_jobs and _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  An open change of limits may have missed the jobs of these groups. Until it ends, each
 --         group is therefore recorded again, and continues as far as the committed limits allow.
 --         A change that takes the lock after the test sees the jobs itself.

@@ -1,7 +1,4 @@
 -- _record_group_limit_sweep: sets _group_limits_swept_until, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_group_limit_sweep(until timestamptz)
 returns text
 language sql

@@ -1,6 +1,5 @@
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _require_group_key(group_key text)
 returns void

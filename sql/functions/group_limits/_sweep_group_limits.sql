@@ -2,7 +2,6 @@
 -- group_setting, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_group_limits(n integer)
 returns boolean
 language plpgsql

@@ -3,7 +3,6 @@
 --
 -- Locks:  the queue's parking lock, exclusive, which callers normally hold already; as
 --         _wake_postponed_jobs and _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  Every claim that has parked jobs under the old limits has ended, or has recorded their
 --         group in passed_over. The next claim holds a group again if it is still paused or
 --         exhausted.

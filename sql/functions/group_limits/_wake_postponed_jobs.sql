@@ -2,7 +2,6 @@
 -- is null, it does so for all groups of the queue. Returns whether it found any.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  The group of a locked job is recorded in passed_over.
 create or replace function _wake_postponed_jobs(queue_id bigint, key text, after timestamptz)
 returns boolean

@@ -1,8 +1,6 @@
 -- _backlogged_groups: returns the first groups whose due jobs may be unable to run, in claim
 -- order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads only the next n ready jobs of each lane. A group is `large` if at least 100 of them
 --         belong to it.
 create or replace function _backlogged_groups(

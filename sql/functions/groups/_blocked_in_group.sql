@@ -1,8 +1,6 @@
 -- _blocked_in_group: returns whether a retried or released job must wait for another in its group.
 -- That is an earlier slot holder that is not yet due, or a blocking dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A group with unlimited slots can have any number of holders, so only the next are read.
 --         A wrong false merely makes a consumer claim sooner.
 create or replace function _blocked_in_group(holder job)

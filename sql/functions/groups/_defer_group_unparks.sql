@@ -2,7 +2,6 @@
 -- null, it examines only the next n groups.
 --
 -- Locks:  the row of group_sweep that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.

@@ -1,7 +1,5 @@
 -- _excess_slot_holders: returns the slot holders beyond a group's limit that can be parked.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A holder that precedes a running job is excluded. The running job could be retried or
 --         released and would then overtake it.
 create or replace function _excess_slot_holders(holders bigint[], slots integer)

@@ -2,7 +2,6 @@
 -- start next.
 --
 -- Locks:  tries the job's row. If that succeeds, the lock is held until the transaction ends.
--- Raises: nothing.
 create or replace function _first_job_is_locked(
   queue_id bigint,
   key text,

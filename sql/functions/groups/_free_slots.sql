@@ -1,8 +1,6 @@
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
 -- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers use this to decide how many jobs to unpark. It can be negative.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint

@@ -1,7 +1,5 @@
 -- _group_is_blocked: returns whether a new job of a group would wait behind parked ones.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Producers call this to choose the payload of a notification. Under SERIALIZABLE it
 --         returns null, because a read could make concurrent producers fail to serialize.
 create or replace function _group_is_blocked(queue_id bigint, key text)

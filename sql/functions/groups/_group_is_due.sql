@@ -1,7 +1,4 @@
 -- _group_is_due: returns whether the first unparked or queued job of a group is due in a lane.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_is_due(
   queue_id bigint,
   key text,

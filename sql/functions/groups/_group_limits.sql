@@ -1,7 +1,6 @@
 -- _group_limits: returns one row with the limits that apply to a group, and their usage at `clock`.
 --
 -- Locks:  none. The usage is exact only in a statement that began under the group lock.
--- Raises: nothing.
 -- Notes:  A group whose allowance is 0 is *held*. Rows of group_throttle that stopped counting a
 --         minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.

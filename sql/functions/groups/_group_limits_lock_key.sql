@@ -1,8 +1,5 @@
 -- _group_limits_lock_key: returns the key of a queue's parking lock. Claims share it while they
 -- park or postpone jobs of groups. A change that can lift a limit takes it exclusively.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _group_limits_lock_key(queue_id bigint)
 returns bigint
 language sql

@@ -3,7 +3,6 @@
 -- _rotate_groups.
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
--- Raises: nothing.
 -- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
 --         backward, so that they meet a group's live jobs before the entries of its finished jobs.
 --         The planner inlines this function, so the caller's settings apply.

@@ -1,7 +1,5 @@
 -- _has_parked_jobs: returns one row, which is true if jobs of a group are parked for a slot.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads backward, because the entries of finished jobs precede the others.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_parked_jobs(queue_id bigint, key text)

@@ -1,8 +1,6 @@
 -- _head_is_stalled: returns whether an unclaimed job of a group has been a lane's head for a
 -- second.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A runnable job would have been claimed by then, so this suggests a backlog to park.
 create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
 returns boolean

@@ -3,7 +3,6 @@
 --
 -- Locks:  as _try_share_limits; the job rows (SKIP LOCKED); as _register_job_lanes. The caller
 --         holds the group lock.
--- Raises: nothing.
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
 --         that removing it unparks the next. Idle consumers find its time in next_run_at.

@@ -1,7 +1,5 @@
 -- _max_groups_per_scan: returns how many groups one scan of a queue may lock or select for parking.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each group lock takes an entry in the server's shared lock table.
 create or replace function _max_groups_per_scan()
 returns integer

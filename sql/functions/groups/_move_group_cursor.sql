@@ -1,7 +1,6 @@
 -- _move_group_cursor: records the last group that round robin visited in a lane.
 --
 -- Locks:  the rows of group_cursor that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Every 64th step deletes the lane's earlier rows and those of the queue's removed lanes.
 create or replace function _move_group_cursor(lane bigint, new_step bigint, key text)
 returns void

@@ -5,7 +5,6 @@
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
 --         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
 --         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
--- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.

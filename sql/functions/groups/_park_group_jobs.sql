@@ -1,7 +1,6 @@
 -- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
 --
 -- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
--- Raises: nothing.
 -- Notes:  Parks the first n queued jobs, the first n unparked ones, and the slot holders in excess.
 --         The caller must ensure that something will unpark them (_park_blocked_groups).
 create or replace function _park_group_jobs(

@@ -2,7 +2,6 @@
 -- other than those in `excluded`, and moves the lane's cursor past them.
 --
 -- Locks:  tries the group locks, held until the transaction ends; as _move_group_cursor.
--- Raises: nothing.
 -- Notes:  A round visits the keys in descending order, so ever higher new keys cannot prolong it.
 --         Concurrent claims start at the same cursor and skip each other's locked groups.
 --         The search ends after one round or max_skipped groups. The next claim continues it.

@@ -1,7 +1,5 @@
 -- _slot_holders: returns the ids of the jobs that hold a slot of a group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the tail in each call, because a holder may be in a lane that was just added.
 create or replace function _slot_holders(queue_id bigint, key text, clock timestamptz)
 returns bigint[]

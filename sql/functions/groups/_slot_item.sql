@@ -1,7 +1,4 @@
 -- _slot_item: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _slot_item(queue_id bigint, group_key text)
 returns loose_end
 language sql

@@ -1,8 +1,6 @@
 -- _starts_with_blocked_groups: returns whether a queue has 1,000 due jobs, and most of the first
 -- 1,000 belong to groups without a free slot.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result is an estimate from the 100 groups with the most jobs among them. A shorter
 --         backlog is passed by one claim.
 create or replace function _starts_with_blocked_groups(target queue)

@@ -1,7 +1,6 @@
 -- _suspend_job: suspends a job. Returns false if it is running, suspended or gone.
 --
 -- Locks:  the job's row; as _unpark_group_jobs.
--- Raises: nothing.
 create or replace function _suspend_job(job_id bigint)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- Returns false if another transaction may be lifting them.
 --
 -- Locks:  tries the queue's parking lock, shared.
--- Raises: nothing.
 -- Notes:  The caller reads the limits in a later statement. If the result is false, it records each
 --         group whose jobs it parks or postpones in passed_over, because the change cannot see
 --         those jobs.

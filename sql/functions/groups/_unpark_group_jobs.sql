@@ -1,7 +1,6 @@
 -- _unpark_group_jobs: unparks the next jobs of the groups named in items and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
--- Raises: nothing.
 -- Notes:  Unparking too early is harmless, because claims enforce the order.
 --         A call unparks about 1,000 jobs at most, or one for each item. Maintenance continues.
 create or replace function _unpark_group_jobs(items loose_end[])

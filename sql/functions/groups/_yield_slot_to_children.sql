@@ -2,7 +2,6 @@
 -- without that slot, and returns whether it did. The job joins its group again when it is due.
 --
 -- Locks:  the job's row (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
 -- Notes:  The children need the slot if one of them, or a job that they wait for at any depth, is
 --         in the group. The wait may be for a signal from that job, and would then never end.
 --         A search that reaches its limit also frees the slot.

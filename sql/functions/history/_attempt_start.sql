@@ -1,8 +1,6 @@
 -- _attempt_start: returns one row with the time of the claim that gave a job its lease. The time is
 -- null if the job has no lease or the time is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
 --         at the attempt's deadline. Whatever gives a lease another end must call _record_start
 --         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.

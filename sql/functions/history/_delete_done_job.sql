@@ -1,7 +1,6 @@
 -- _delete_done_job: deletes a job's history row, even an expired one. Returns whether it existed.
 --
 -- Locks:  the row.
--- Raises: nothing.
 create or replace function _delete_done_job(job_id bigint)
 returns boolean
 language plpgsql

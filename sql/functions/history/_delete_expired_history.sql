@@ -2,7 +2,6 @@
 -- and returns the number of days that they belonged to.
 --
 -- Locks:  the deleted rows.
--- Raises: nothing.
 -- Notes:  For claims, and for partitions that also hold unexpired rows: done_job_long, and a
 --         partition of the ring that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in

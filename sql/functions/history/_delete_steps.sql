@@ -2,7 +2,6 @@
 -- true if it has stopped after n rows; null means no limit.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  _sweep_steps finds a job only through its rows with sweep_at, so these stay until the
 --         job's other rows are gone.
 create or replace function _delete_steps(ids bigint[], n bigint)

@@ -1,8 +1,6 @@
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
 create or replace function _expiry_days(part regclass)
 returns daterange

@@ -1,7 +1,5 @@
 -- _has_succeeded: returns whether history shows that a job was acked.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead letter does not count, because it stands for a job that has failed.
 create or replace function _has_succeeded(job_id bigint)
 returns boolean

@@ -2,7 +2,6 @@
 -- have. `is_valid` is null if the index does not exist.
 --
 -- Locks:  none. pg_partition_tree would lock the partitions, and so wait for a sweep's truncation.
--- Raises: nothing.
 -- Notes:  A job is irregular if it was cancelled, or ended before its enqueue time because a clock
 --         was set back. An ack therefore adds no entry. _irregular_history repeats the predicate.
 create or replace function _history_indexes()

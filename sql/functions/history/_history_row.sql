@@ -1,7 +1,5 @@
 -- _history_row: returns the row of done_job that records an ended job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
 --         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.

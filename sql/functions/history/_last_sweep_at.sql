@@ -1,7 +1,4 @@
 -- _last_sweep_at: returns when the last sweep was started or reserved, or null if none was.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _last_sweep_at()
 returns timestamptz
 language sql

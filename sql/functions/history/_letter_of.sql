@@ -1,7 +1,4 @@
 -- _letter_of: returns the live dead letter of a job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _letter_of(job_id bigint)
 returns bigint
 language plpgsql

@@ -1,7 +1,6 @@
 -- _link_dead_letter: ensures that a dead letter's error history has an entry of the job that died.
 --
 -- Locks:  none; the dead letter is new.
--- Raises: nothing.
 -- Notes:  get_result and _successor find the dead letter through that entry, and _replayed_id the
 --         job. A job that expired or lost its parent may never have failed. Trims the history as
 --         _record_errors does.

@@ -1,8 +1,6 @@
 -- _next_side_row_check: returns one row with the time at which a sweep next checks a side row that
 -- lives as long as its job is stored.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `created_at` is null for a row that does not record its age.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _next_side_row_check(

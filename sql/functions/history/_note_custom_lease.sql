@@ -3,7 +3,6 @@
 -- claim must call _start_custom_lease for each job.
 --
 -- Locks:  the queue's rows of custom_lease (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  The function is strict, so other claims do not call it. A period reaches one minute
 --         ahead, so a steady consumer writes once a minute. It replaces the periods near it, or all
 --         periods if the queue has 16. pop needs none, because _attempt_start knows its label.

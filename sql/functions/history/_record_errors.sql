@@ -2,7 +2,6 @@
 --
 -- Locks:  the rows of job_error that it trims. The caller has locked the jobs and has not yet
 --         changed them.
--- Raises: nothing.
 -- Notes:  errors parallels ids, which ascend. Keeps the first entry and the latest 19. A last_error
 --         without an entry, such as one from release 0001, becomes the first entry.
 create or replace function _record_errors(ids bigint[], errors text[])

@@ -1,7 +1,6 @@
 -- _record_start: stores the start of an attempt, unless it is already stored. Null means unknown.
 --
 -- Locks:  as _sweep_attempt_starts. The caller has locked the job, or the job has ended.
--- Raises: nothing.
 -- Notes:  Each new row has two old ones checked, which limits the table's size without sweeps.
 --         Above READ COMMITTED, that check could cause a serialization failure.
 --         ON CONFLICT alone would wait for a transaction that has checked the existing row.

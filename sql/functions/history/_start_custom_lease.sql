@@ -2,7 +2,6 @@
 -- and returns that timeout.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  Claims call this only if _note_custom_lease returns null. The function is strict, so
 --         claims without a timeout do not call it.
 create or replace function _start_custom_lease(

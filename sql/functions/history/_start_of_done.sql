@@ -1,7 +1,5 @@
 -- _start_of_done: returns the start of the attempt in which a done or cancelled job ended, or null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An imported job has the start itself in restore_data. Any other has its last lease.
 create or replace function _start_of_done(ended done_job)
 returns timestamptz

@@ -1,8 +1,6 @@
 -- _successor: returns the latest dead letter or replay that succeeds a job, or null. That job may
 -- have ended since.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each successor has a copy of the job's first error; see _link_dead_letter.
 create or replace function _successor(job_id bigint)
 returns bigint

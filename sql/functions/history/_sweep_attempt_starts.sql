@@ -2,7 +2,6 @@
 -- attempt of a stored job, and returns whether more may be due.
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql

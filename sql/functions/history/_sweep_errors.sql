@@ -2,7 +2,6 @@
 -- returns whether more may be due.
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
--- Raises: nothing.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql

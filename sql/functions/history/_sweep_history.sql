@@ -3,7 +3,6 @@
 --
 -- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
 --         cannot be locked within 20 ms is left for the next call.
--- Raises: nothing.
 -- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
 --         this: a claim may be part of a long transaction.
 create or replace function _sweep_history()

@@ -2,7 +2,6 @@
 -- stored, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_retry_states(n integer)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- returns whether more may be due.
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean

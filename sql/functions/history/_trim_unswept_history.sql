@@ -2,7 +2,6 @@
 -- expired before today (UTC). Returns whether more may be due.
 --
 -- Locks:  as _try_history_lock and _delete_expired_history.
--- Raises: nothing.
 -- Notes:  For claims. A claim may be part of a long transaction, so it must not truncate.
 create or replace function _trim_unswept_history(clock timestamptz)
 returns boolean

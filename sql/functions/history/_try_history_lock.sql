@@ -1,7 +1,6 @@
 -- _try_history_lock: returns whether this transaction is the one that may remove expired history.
 --
 -- Locks:  tries an advisory lock, which lasts until the transaction ends.
--- Raises: nothing.
 create or replace function _try_history_lock()
 returns boolean
 language sql

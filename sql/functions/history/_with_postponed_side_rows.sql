@@ -1,8 +1,6 @@
 -- _with_postponed_side_rows: returns those of the jobs that have a side row whose next check
 -- _next_side_row_check may have chosen.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A row that is due counts too, because a concurrent sweep may be postponing it.
 create or replace function _with_postponed_side_rows(ids bigint[])
 returns bigint[]

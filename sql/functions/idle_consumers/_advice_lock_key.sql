@@ -1,7 +1,5 @@
 -- _advice_lock_key: returns the key of an advisory lock that wait_advice keeps between calls.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  All these keys of an installation have the same upper half, by which
 --         _release_advice_lock finds them. The OID of worker_report only separates the
 --         installations of one database.

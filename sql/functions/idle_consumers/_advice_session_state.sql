@@ -1,7 +1,5 @@
 -- _advice_session_state: returns what the session's earlier calls of wait_advice have observed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Times are in seconds since 1970. All columns are null before the first call.
 --         * asked_at: the last call;
 --         * sampled_since: the first call after a silence or after polling;

@@ -1,7 +1,6 @@
 -- _awaits_commit: returns whether a queue may get jobs from a commit that sends no notification.
 --
 -- Locks:  as _no_open_producer.
--- Raises: nothing.
 create or replace function _awaits_commit(target queue)
 returns boolean
 language plpgsql

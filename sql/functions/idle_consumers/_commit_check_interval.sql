@@ -1,8 +1,5 @@
 -- _commit_check_interval: the time between the claims of an idle consumer while a job may
 -- become claimable without a notification.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _commit_check_interval()
 returns interval
 language sql

@@ -1,8 +1,5 @@
 -- _ended_transactions: returns a number that grows by about one for each writing transaction that
 -- ends on the server.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _ended_transactions()
 returns bigint
 language sql

@@ -1,7 +1,6 @@
 -- _has_late_jobs: returns whether a producer that has ended has left a job below a head of a queue.
 --
 -- Locks:  as _bucket_is_free.
--- Raises: nothing.
 -- Notes:  Neither a claim nor _first_due_at sees such a job until _recover_late_jobs has run.
 create or replace function _has_late_jobs(queue_id bigint)
 returns boolean

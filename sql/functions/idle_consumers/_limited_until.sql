@@ -2,7 +2,6 @@
 -- settled or renewed. The result is null or in the past if they allow one now.
 --
 -- Locks:  none, so that it never makes a concurrent claim return empty.
--- Raises: nothing.
 -- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
 --         A new limit has no throttle row until the next claim; the due jobs are scanned instead.
 create or replace function _limited_until(target queue)

@@ -1,8 +1,5 @@
 -- _polling_period_end: returns the next full or half minute, at which all consumers that poll
 -- because of contention try notifications again.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _polling_period_end(clock timestamptz)
 returns timestamptz
 language sql

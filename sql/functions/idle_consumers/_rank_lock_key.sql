@@ -1,8 +1,6 @@
 -- _rank_lock_key: returns the key of the advisory lock that the polling consumer with this rank
 -- holds.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The key changes with each period, so a frozen consumer loses its rank.
 create or replace function _rank_lock_key(clock timestamptz, rank integer)
 returns bigint

@@ -1,8 +1,6 @@
 -- _release_advice_lock: releases the lock that the session keeps for wait_advice, if any. Returns
 -- false if it cannot find out which one that is.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A session setting cannot name the lock, because a rollback undoes the setting but neither
 --         takes nor releases a session's lock.
 create or replace function _release_advice_lock()

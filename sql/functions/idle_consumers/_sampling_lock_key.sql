@@ -1,8 +1,5 @@
 -- _sampling_lock_key: returns the key of the advisory lock that selects one consumer to read
 -- pg_locks in the interval with this number.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sampling_lock_key(interval_number bigint)
 returns bigint
 language sql

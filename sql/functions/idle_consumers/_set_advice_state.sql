@@ -1,7 +1,4 @@
 -- _set_advice_state: stores a row of _advice_session_state for the session's next wait_advice.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_advice_state(state jsonb)
 returns text
 language sql

@@ -2,7 +2,6 @@
 -- another session holds it. Returns whether it took the lock.
 --
 -- Locks:  tries that lock exclusively, and keeps it after the transaction.
--- Raises: nothing.
 -- Notes:  A session thus keeps at most one such lock, whichever of its calls roll back.
 create or replace function _try_advice_lock(key bigint)
 returns boolean

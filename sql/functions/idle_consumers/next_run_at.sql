@@ -1,6 +1,5 @@
 -- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
 --
--- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null.
 -- Notes:  An idle consumer can sleep until then, but must still poll for expired leases.
 create or replace function next_run_at(queue text)

@@ -1,6 +1,5 @@
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  none.
 -- Raises: as _poll_queues.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)

@@ -3,7 +3,6 @@
 --
 -- Locks:  tries the sampling lock, the polling lock and the rank locks exclusively. Keeps at most
 --         one of them, until a later call or the session's end.
--- Raises: nothing.
 -- Notes:  The first session that finds contention takes the polling lock, and the others follow it.
 --         If each decided alone, the last ones would keep the lock of NOTIFY almost saturated.
 --         Polling removes the waiters, so their absence cannot end it. It ends when the server's

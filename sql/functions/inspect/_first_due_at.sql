@@ -1,7 +1,5 @@
 -- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
 --         A wait without a deadline ends the search in its lane, which keeps the work bounded.
 --         The planner inlines this function, so the caller's settings apply.

@@ -1,8 +1,6 @@
 -- _letter_options: returns the options of the job that a dead letter describes, or null if the
 -- payload is not that of a dead letter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any producer can write such a payload, so no value is cast.
 create or replace function _letter_options(payload jsonb)
 returns jsonb

@@ -1,7 +1,5 @@
 -- _waits_without_deadline: returns whether a job has its run time from a wait without a deadline.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  As a subquery, this rare test would be set up in each execution of its caller.
 create or replace function _waits_without_deadline(job_id bigint, run_at timestamptz)
 returns boolean

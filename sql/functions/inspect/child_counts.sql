@@ -1,6 +1,5 @@
 -- child_counts: counts the children of jobs by state.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function child_counts(job_ids bigint[])
 returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)

@@ -1,6 +1,5 @@
 -- get_external_ids: returns the external ids of a job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function get_external_ids(job_id bigint)
 returns text[]

@@ -1,6 +1,5 @@
 -- get_job: returns one live, dead or done job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
 create or replace function get_job(job_id bigint)

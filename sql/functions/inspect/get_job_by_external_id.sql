@@ -1,6 +1,5 @@
 -- get_job_by_external_id: returns the job that an external id of a queue names.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function get_job_by_external_id(queue text, external_id text)
 returns setof all_jobs

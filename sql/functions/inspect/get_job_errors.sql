@@ -1,6 +1,5 @@
 -- get_job_errors: returns the error history of one job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Each copy of a history belongs to a newer job, and only the newest can still be stored.
 create or replace function get_job_errors(job_id bigint)

@@ -1,6 +1,5 @@
 -- get_job_options: returns the options of a job that get_job lacks, and its follow-up job.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function get_job_options(job_id bigint)
 returns jsonb

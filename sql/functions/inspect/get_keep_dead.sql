@@ -1,6 +1,5 @@
 -- get_keep_dead: returns the keep_dead that a job was enqueued with.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
 create or replace function get_keep_dead(job_id bigint)

@@ -1,6 +1,5 @@
 -- get_progress: returns the progress of a job.
 --
--- Locks:  none.
 -- Raises: as get_job.
 -- Notes:  A worker, which may not call get_job, needs this to continue an earlier attempt.
 create or replace function get_progress(job_id bigint)

@@ -1,6 +1,5 @@
 -- get_result: returns whether and how a job has ended.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Callers poll, so a live job costs one index lookup. The function is stable: all its
 --         statements use one snapshot, and cannot miss a job that moves between tables.

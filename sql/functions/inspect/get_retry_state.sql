@@ -1,6 +1,5 @@
 -- get_retry_state: returns what save_retry_state has stored for a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The row of a deleted job remains until a sweep, and is not returned.
 create or replace function get_retry_state(job_id bigint)

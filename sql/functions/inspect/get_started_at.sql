@@ -1,6 +1,5 @@
 -- get_started_at: returns when the last attempt of a job started.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 -- Notes:  Only a job that died with a lease has a worker in dead_job.
 create or replace function get_started_at(job_id bigint)

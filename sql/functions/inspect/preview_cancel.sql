@@ -1,6 +1,5 @@
 -- preview_cancel: returns what would become of jobs and their dependents after a cancellation.
 --
--- Locks:  none.
 -- Raises: 22023 for null.
 create or replace function preview_cancel(job_ids bigint[])
 returns table (job_id bigint, outcome text)

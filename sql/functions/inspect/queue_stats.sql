@@ -1,6 +1,5 @@
 -- queue_stats: returns the statistics of a queue at a bounded cost.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
 -- Notes:  The function is stable, so all figures come from one snapshot.
 create or replace function queue_stats(queue text, bound integer default 10000)

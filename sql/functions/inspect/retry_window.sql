@@ -1,6 +1,5 @@
 -- retry_window: returns how long a queue keeps retrying a job that always fails.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  Every delay comes from _backoff, as in retry. Delays never decrease, so the loop ends at
 --         the first one that equals the last. From attempt 1000 on, the middle delay of a range of

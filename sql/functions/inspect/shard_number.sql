@@ -1,7 +1,5 @@
 -- shard_number: returns the number of the range from which this installation takes job ids.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The number is stored only in the bounds of the sequence, so the two cannot disagree, and
 --         a schema-only dump or a downgrade keeps it.
 create or replace function shard_number()

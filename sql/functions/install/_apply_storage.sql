@@ -1,7 +1,6 @@
 -- _apply_storage: makes each table and sequence logged or unlogged, as _storage_classes requires.
 --
 -- Locks:  ACCESS EXCLUSIVE on each relation that changes, until the transaction ends.
--- Raises: nothing.
 -- Notes:  Sequences come last, because ALTER TABLE also changes those of identity columns.
 --         PostgreSQL rewrites such a sequence with its count of values that need no WAL record
 --         (log_cnt), but the new WAL record does not cover them. A crash would reissue up to 32

@@ -1,7 +1,5 @@
 -- _broken_indexes: returns the indexes that are missing or invalid, for doctor and pgq migrate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
 --         A running one has a lock on its copy, and dropping that would deadlock with it.
 --         An index of kind `history` can be missing after a successful upgrade, which does not

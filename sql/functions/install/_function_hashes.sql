@@ -1,7 +1,5 @@
 -- _function_hashes: returns the signature of each function and a hash of its definition.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An application's functions are included, so that doctor can tell which ones are new.
 --         follow_rename.sql repeats the hash.
 --         For an SQL-standard body only the attributes are hashed, because its stored parse tree

@@ -1,7 +1,4 @@
 -- _has_jobs: returns whether the installation has a live, dead or retained job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_jobs()
 returns boolean
 language sql

@@ -1,7 +1,5 @@
 -- _index_repair: returns the statements that repair a row of _broken_indexes, in order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A statement with `blocks` changes only the catalog, but calls queue behind its request
 --         for a table lock. The others cannot run in a transaction block. A partitioned index
 --         cannot be built concurrently, but it adopts the indexes of its partitions.

@@ -1,7 +1,6 @@
 -- _index_unused_history: builds the missing indexes of history, if the installation has no queue.
 --
 -- Locks:  the partitions that lack their index, in SHARE mode, until the transaction ends.
--- Raises: nothing.
 -- Notes:  That lock would block the acks of a queue, and a migration cannot build an index
 --         concurrently. doctor reports the missing indexes, and pgq migrate builds them.
 create or replace function _index_unused_history()

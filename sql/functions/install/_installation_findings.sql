@@ -1,7 +1,4 @@
 -- _installation_findings: returns the findings of doctor that _repair fixes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _installation_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql

@@ -1,7 +1,6 @@
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
 -- Locks:  as _sync_access_grants.
--- Raises: nothing.
 -- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
 --         kept, so that doctor still reports a changed function.
 create or replace function _repair()

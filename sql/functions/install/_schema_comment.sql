@@ -1,7 +1,5 @@
 -- _schema_comment: returns the comment of the schema, which names the everyday functions.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The first line is the comment that prelude.sql gives a new schema. The SQL and Python
 --         references begin with the indented lines, which tools/function_order.py reads here.
 create or replace function _schema_comment()

@@ -1,8 +1,6 @@
 -- _storage_classes: returns each table and sequence, and whether it is unlogged in an installation
 -- with the given storage.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
 --         Partitions have the class of their parent. A test fails for a relation that is missing
 --         here.

@@ -1,7 +1,4 @@
 -- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _storage_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql

@@ -1,7 +1,5 @@
 -- _capabilities: returns the functions and views that each capability may use.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The router's installer calls this function on each shard.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)

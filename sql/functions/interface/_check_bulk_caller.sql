@@ -1,6 +1,5 @@
 -- _check_bulk_caller: rejects a caller that has the capability control, but not admin.
 --
--- Locks:  none.
 -- Raises: 42501.
 -- Notes:  A function that both may execute calls this unless its arguments name single jobs. A
 --         caller with neither capability has come through an application's own SECURITY DEFINER

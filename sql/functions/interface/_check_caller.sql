@@ -1,6 +1,5 @@
 -- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
--- Locks:  none.
 -- Raises: 42501.
 -- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
 --         already checked the caller, which may be an application's own SECURITY DEFINER function.

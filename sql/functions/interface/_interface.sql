@@ -1,7 +1,5 @@
 -- _interface: returns one row for each public function and view, and one for _now.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
 --         a producer cannot settle jobs and a worker cannot administer queues. `owner` cannot be
 --         granted. Observers need _now because views call it with the reader's privileges.

@@ -1,7 +1,5 @@
 -- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
 create or replace function _is_own_function(signature text)
 returns boolean

@@ -1,7 +1,5 @@
 -- _known_options: returns a row for each key that the `options` of a job, batch or queue may have.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` copies the rows to the Python package.
 --         type is the SQL type that the JSON value represents.
 --         in_follow_up says whether the job that on_failure enqueues may have the option.

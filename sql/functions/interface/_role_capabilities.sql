@@ -1,7 +1,5 @@
 -- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  After a restore only the name is known, and another role may have taken it. If the
 --         privileges were restored too, the role must hold one: schema_version is part of every
 --         capability.

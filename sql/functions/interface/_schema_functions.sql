@@ -1,8 +1,6 @@
 -- _schema_functions: returns the functions and procedures in this schema, and whether each belongs
 -- to the queue. The others belong to an application that shares the schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it for a function. Sequential scans are enabled as in
 --         _function_hashes.
 create or replace function _schema_functions()

@@ -1,8 +1,6 @@
 -- _schema_relations: returns the tables, views and sequences in this schema, and whether each
 -- belongs to the queue. The others belong to an application that shares the schema.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Sequential scans are enabled as in
 --         _function_hashes.
 create or replace function _schema_relations()

@@ -1,8 +1,6 @@
 -- _setting_hint: returns a hint that says where a rejected setting belongs, or null if no public
 -- function has an argument or option of that name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Where the field COLUMN is missing, as through a router, the Python package recognizes
 --         the hint by its first words, "It is".
 create or replace function _setting_hint(setting text)

@@ -1,8 +1,6 @@
 -- min_client_version: returns the oldest version of the Python package whose calls this schema
 -- supports.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A package that finds a schema newer than its own compares its version with this one.
 create or replace function min_client_version()
 returns text

@@ -1,7 +1,5 @@
 -- schema_version: returns the installed release.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A constant, so it describes the installed functions rather than the migration table. The
 --         name `version` would always resolve to PostgreSQL's own function when unqualified.
 create or replace function schema_version()

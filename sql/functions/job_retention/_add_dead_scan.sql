@@ -1,7 +1,5 @@
 -- _add_dead_scan: adds a range to dead_scan.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The exception block gives the row a new transaction id as its xmin, which is higher than
 --         that of every open transaction. _recheck_dead_jobs relies on this.
 create or replace function _add_dead_scan(

@@ -1,8 +1,6 @@
 -- _dead_scan_start: returns the dead_at after which sweeps look for jobs past the queue's
 -- keep_dead.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A position in the future is ignored, because the clock was set back.
 --         Call it in FROM, where the planner inlines it, as _watermark.
 create or replace function _dead_scan_start(queue_id bigint, clock timestamptz)

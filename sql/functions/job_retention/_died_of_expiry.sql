@@ -1,7 +1,4 @@
 -- _died_of_expiry: returns whether a dead job has expired, or has died with an ancestor that has.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _died_of_expiry(job_id bigint)
 returns boolean
 language plpgsql

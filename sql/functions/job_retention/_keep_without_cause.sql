@@ -1,8 +1,5 @@
 -- _keep_without_cause: returns how long a queue keeps a job that on_dead has cancelled, if no
 -- redrive can restore that job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _keep_without_cause(queue_id bigint)
 returns interval
 language plpgsql

@@ -1,8 +1,6 @@
 -- _own_keep_dead: returns the keep_dead of a job, or null if that of its queue applies. `redrives`
 -- is the job's column.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
 create or replace function _own_keep_dead(job_id bigint, redrives integer)
 returns interval

@@ -2,7 +2,6 @@
 -- or have expired, are deleted.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The queue's keep_dead can change, so _purge_by_own_retention tests it for an expired job.
 create or replace function _schedule_dead_purges(ids bigint[])
 returns void

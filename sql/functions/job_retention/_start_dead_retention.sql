@@ -2,7 +2,6 @@
 -- imported or unblocked.
 --
 -- Locks:  none. The caller has inserted or locked the dead jobs.
--- Raises: nothing.
 -- Notes:  The range is added even if no sweep has passed it, because one may be doing so.
 create or replace function _start_dead_retention(ids bigint[])
 returns void

@@ -2,7 +2,6 @@
 -- longer be or become dead, and returns whether more may be due.
 --
 -- Locks:  the rows of job_retention (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _sweep_job_retentions(n integer)
 returns boolean
 language plpgsql

@@ -1,7 +1,5 @@
 -- _until_cause_ends: returns the keep_until of a cancelled job that stays as long as a dead job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The time is finite, because some drivers cannot read infinity from the view done_jobs.
 create or replace function _until_cause_ends()
 returns timestamptz

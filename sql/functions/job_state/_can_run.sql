@@ -1,7 +1,5 @@
 -- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job cannot run if it has no lease and expires before it is due, or if its lease has
 --         expired at max_attempts or max_crashes. It stays in job until a sweep or claim ends it.
 --         Neither can a job that on_dead will cancel as soon as a claim reaches it.

@@ -1,7 +1,6 @@
 -- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
 -- argument is the column of done_job.
 --
--- Locks:  none.
 -- Raises: nothing, even for an invalid value from an import.
 create or replace function _cancelled_by(restore_data jsonb)
 returns bigint

@@ -2,7 +2,6 @@
 -- token.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  A token that is used up without an attempt, by a claim itself or by an announced stop,
 --         must not restart the count.
 create or replace function _carry_crash_count(job_id bigint, token bigint)

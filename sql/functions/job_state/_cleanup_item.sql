@@ -1,7 +1,4 @@
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cleanup_item(
   job_id bigint,
   lane_id bigint,

@@ -1,8 +1,6 @@
 -- _crash_count_applies: returns whether a job's row of crash_count, which has this token and
 -- attempt, applies to its lease or else to its next claim.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The token shows that no other lease has ended since the crash, not even by a release.
 --         The attempt shows that the job's attempts were not restarted.
 create or replace function _crash_count_applies(j job, token bigint, attempt integer)

@@ -1,7 +1,4 @@
 -- _crash_limit: returns the max_crashes that applies to a job, or null if there is no limit.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _crash_limit(job_id bigint)
 returns integer
 language plpgsql

@@ -1,7 +1,5 @@
 -- _due_before_wait: returns the run time that a job would have if its handler were not waiting.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A handler that sleeps or waits for a signal releases its job with a future run time: the
 --         wait's deadline, or 100 years ahead if it has none. If `due`, the job's run time, was set
 --         in this way, the result is the time at which the wait began. Otherwise it is `due`.

@@ -1,8 +1,6 @@
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are fields of the record. _export_records writes -infinity. An export of
 --         release 0002 can have enqueued_at instead; see _lease_end.
 create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)

@@ -1,7 +1,4 @@
 -- _expiry_error: returns the error text of an attempt whose lease expired.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expiry_error()
 returns text
 language sql

@@ -1,7 +1,5 @@
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
 --         end is unknown, the current time is used.
 create or replace function _expiry_errors(job_ids bigint[])

@@ -1,8 +1,5 @@
 -- _fatal_crash_error: returns the error of a job that reaches max_crashes if its current attempt
 -- is a crash, and otherwise null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _fatal_crash_error(job_id bigint)
 returns text
 language plpgsql

@@ -1,7 +1,4 @@
 -- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _first_signal(job_id bigint, signals text[])
 returns text
 language plpgsql

@@ -1,7 +1,6 @@
 -- _flag_side_rows: makes _has_side_rows true for jobs.
 --
 -- Locks:  the jobs' rows.
--- Raises: nothing.
 -- Notes:  Null and 0 both mean that a job was never redriven, so the count is unchanged.
 create or replace function _flag_side_rows(job_ids bigint[])
 returns void

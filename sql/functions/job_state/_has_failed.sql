@@ -1,7 +1,5 @@
 -- _has_failed: returns whether a job without a lease has failed since it got its payload.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The retry of a step refunds its attempt, and so leaves only an error. A job can also be
 --         enqueued with attempts or an error, but it has then not started.
 create or replace function _has_failed(j job)

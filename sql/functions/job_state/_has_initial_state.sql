@@ -1,7 +1,4 @@
 -- _has_initial_state: returns whether job options have a key that _set_initial_state stores.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_initial_state(options jsonb)
 returns boolean
 language sql

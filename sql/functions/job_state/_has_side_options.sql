@@ -1,7 +1,4 @@
 -- _has_side_options: returns whether job options have a key that _store_side_options stores.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_side_options(options jsonb)
 returns boolean
 language sql

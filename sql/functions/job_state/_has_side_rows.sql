@@ -1,7 +1,5 @@
 -- _has_side_rows: returns whether a job may have options in side tables.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  False proves that the job has no such option, so that a plain job needs no lookup. True
 --         proves nothing: a redriven job has the flag too. An insert sets it with
 --         _side_rows_flag.

@@ -1,7 +1,5 @@
 -- _has_started: returns whether a job has been claimed since it joined its queue and group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The low 20 bits of a token count those claims; see _set_started.
 create or replace function _has_started(token bigint)
 returns boolean

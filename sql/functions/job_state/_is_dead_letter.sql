@@ -1,7 +1,4 @@
 -- _is_dead_letter: returns whether a payload is that of a dead letter.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_dead_letter(payload jsonb)
 returns boolean
 language sql

@@ -1,7 +1,5 @@
 -- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
 --         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
 --         100 years ahead.

@@ -1,7 +1,4 @@
 -- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_in_wait(job_id bigint)
 returns boolean
 language plpgsql

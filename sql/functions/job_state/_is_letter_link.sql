@@ -1,7 +1,4 @@
 -- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_letter_link(child boolean, outcome text)
 returns boolean
 language sql

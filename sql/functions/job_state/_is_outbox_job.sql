@@ -1,8 +1,5 @@
 -- _is_outbox_job: returns whether a job has the max_attempts and the header that enqueue_outbox
 -- sets.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_outbox_job(max_attempts integer, headers jsonb)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_parked(turn smallint)
 returns boolean
 language sql

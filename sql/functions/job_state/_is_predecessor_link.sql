@@ -1,7 +1,4 @@
 -- _is_predecessor_link: returns whether a row of link leads from a successor to its predecessor.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_predecessor_link(child boolean, result jsonb)
 returns boolean
 language sql

@@ -1,7 +1,5 @@
 -- _is_refunded: returns whether the expiry of this lease uses no attempt, because of announce_stop.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The stops are counted by token, so one whose lease _lock_limit_usage has revoked counts
 --         twice. A lease that reaches max_run_time is refunded too: one that was granted until its
 --         deadline expires there even if its consumer was killed long before.

@@ -1,7 +1,4 @@
 -- _is_stop_announced: returns whether announce_stop or report_outage has exempted this lease.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_stop_announced(job_id bigint, token bigint)
 returns boolean
 language plpgsql

@@ -1,7 +1,5 @@
 -- _job_of_dead: converts a row of dead_job to a row of job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
 --         The values are in the order of the columns of job.
 create or replace function _job_of_dead(d dead_job)

@@ -1,7 +1,5 @@
 -- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The JSON columns are not converted, because they may be too large to nest.
 create or replace function _job_of_done(ended done_job)
 returns job

@@ -1,6 +1,5 @@
 -- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  Control functions return this when they cannot change a job. Unlike the jobs view, it
 --         treats an expired lease as running, because only a sweep may recover the job.

@@ -1,8 +1,5 @@
 -- _key_cursor_id: returns the mark.lane_id of the rows that store where _sweep_keys continues in a
 -- queue. No lane has this id.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _key_cursor_id(queue_id bigint)
 returns bigint
 language sql

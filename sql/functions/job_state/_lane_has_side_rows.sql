@@ -1,7 +1,5 @@
 -- _lane_has_side_rows: returns whether the claims of a lane's queue must read side tables.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  These are link, for prerequisites, and queue_option, for max_run_time.
 create or replace function _lane_has_side_rows(l lane)
 returns boolean

@@ -1,7 +1,4 @@
 -- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lost_or_gone(job_id bigint)
 returns text
 language plpgsql

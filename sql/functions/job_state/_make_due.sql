@@ -1,7 +1,5 @@
 -- _make_due: returns the run_at and resume_at with which a job is due at a new time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A job that is parked, suspended or held stays so, and stores the time in resume_at. Any
 --         other job keeps its position in its group, unless that is later than the new time.
 --         `due` must not be before the caller's stamp from _register_producer.

@@ -1,8 +1,5 @@
 -- _max_crashes_error: returns the error of a job whose expired lease reaches the max_crashes of its
 -- queue, and otherwise null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_crashes_error(job_id bigint)
 returns text
 language plpgsql

@@ -1,7 +1,5 @@
 -- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This only saves the lookup. A handler can fail with the same text, so suspect decides.
 create or replace function _may_be_suspect(last_error text)
 returns boolean

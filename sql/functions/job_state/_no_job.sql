@@ -1,7 +1,4 @@
 -- _no_job: returns the job_id of a dedup key or an external id that no job holds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _no_job()
 returns integer
 language sql

@@ -1,7 +1,5 @@
 -- _open_waits: returns the waits of a job that have no outcome.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads the job's steps, of which there are at most 1,000.
 create or replace function _open_waits(job_id bigint)
 returns table (

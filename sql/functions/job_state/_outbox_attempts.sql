@@ -1,7 +1,5 @@
 -- _outbox_attempts: returns the max_attempts of an outbox job, which in effect has no limit.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _is_outbox_job recognizes stored jobs by this value, so it must not change.
 create or replace function _outbox_attempts()
 returns integer

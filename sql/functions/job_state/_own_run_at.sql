@@ -1,7 +1,5 @@
 -- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it where a run_at outlasts the job's wait in its lane, as in a suspension, the
 --         history or an export. _wake_groups cannot undo a postponement there.
 --         A caller that sets a run time moves the position to it, so that time counts as the job's

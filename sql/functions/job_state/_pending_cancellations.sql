@@ -1,8 +1,6 @@
 -- _pending_cancellations: if on_dead will cancel a live job as soon as claims reach it, returns its
 -- id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each of these jobs must be cancelled by a failed prerequisite or by another of them. A
 --         prerequisite that can still run postpones on_dead, and a redrive may come first.
 --         No claim reaches a held or suspended job. The search reads at most 100 jobs and 1,000

@@ -1,7 +1,5 @@
 -- _predecessor_mark: returns the link.result of the link from a successor to its predecessor.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The link of any other dependency has no result; see table link.
 create or replace function _predecessor_mark()
 returns jsonb

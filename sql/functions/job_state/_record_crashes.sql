@@ -1,7 +1,6 @@
 -- _record_crashes: counts the current attempts of these jobs as crashes.
 --
 -- Locks:  as _sweep_crash_counts. The caller has locked the jobs and has not yet requeued them.
--- Raises: nothing.
 create or replace function _record_crashes(job_ids bigint[])
 returns void
 language plpgsql

@@ -2,7 +2,6 @@
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
 --         changed last_error.
--- Raises: nothing.
 -- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
 --         suspects, which clears most of them quickly. After the third, and for a last attempt, it
 --         may hold one. An expired first attempt never makes a suspect.

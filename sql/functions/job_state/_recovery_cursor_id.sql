@@ -1,8 +1,5 @@
 -- _recovery_cursor_id: returns the mark.lane_id of the row that stores where the search of
 -- _sweep_lane continues in a lane. No lane has this id, nor does _key_cursor_id return it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _recovery_cursor_id(lane_id bigint)
 returns bigint
 language sql

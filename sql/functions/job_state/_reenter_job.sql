@@ -1,8 +1,6 @@
 -- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
 -- redrive, restore or import. The caller inserts the job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This function decides what each entry resets. A column that it does not name is kept.
 --         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
 --         of the queue version in the job's `settings`; an import does not need it.

@@ -2,7 +2,6 @@
 -- `options`, it also deletes those that hold their options.
 --
 -- Locks:  those rows. A locked row of suspect or dead_purge is skipped, because a sweep deletes it.
--- Raises: nothing.
 -- Notes:  The error history and the external ids are kept.
 create or replace function _reset_side_rows(ids bigint[], options boolean)
 returns void

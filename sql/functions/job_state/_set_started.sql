@@ -1,7 +1,5 @@
 -- _set_started: returns the lowest token, from the given one, whose _has_started is `started`.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A token cannot return to 0, because a worker may still hold an earlier one. It never
 --         passes into the next epoch: after 4,095 resets in one epoch, the job counts as started.
 --         A claim needs no call, because it adds 1 to the token.

@@ -1,8 +1,6 @@
 -- _side_rows_flag: returns the column `redrives` of a new job with these options, so that
 -- _has_side_rows is true if the job needs it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Null and 0 both mean that a job was never redriven.
 --         If this function or _has_side_options were immutable, a custom plan of the insert would
 --         run it as a statement instead of inlining it.

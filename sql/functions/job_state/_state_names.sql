@@ -1,7 +1,4 @@
 -- _state_names: returns the states of all_jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _state_names()
 returns text[]
 language sql

@@ -1,8 +1,6 @@
 -- _stored_job: returns the state and token of a job that is live, dead or in unexpired history. The
 -- state is live, dead, acked or cancelled.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _stored_job(job_id bigint, clock timestamptz)

@@ -1,7 +1,4 @@
 -- _substate_names: returns the substates that the filter key `state` accepts.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _substate_names()
 returns text[]
 language sql

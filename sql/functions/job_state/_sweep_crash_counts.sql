@@ -2,7 +2,6 @@
 -- apply. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind n that still apply wait until those jobs have run again.
 create or replace function _sweep_crash_counts(n integer)
 returns boolean

@@ -2,7 +2,6 @@
 -- have ended. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind n rows of live jobs wait until those jobs have ended.
 create or replace function _sweep_stopped_attempts(n integer)
 returns boolean

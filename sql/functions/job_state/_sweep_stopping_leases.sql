@@ -2,7 +2,6 @@
 -- longer apply. It returns whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A row outlasts its lease until the job's next claim, because _retry_findings reads it.
 --         It stays while further stops follow in a row, because _is_refunded counts them.
 --         Rows behind n that still apply wait until those jobs have run again.

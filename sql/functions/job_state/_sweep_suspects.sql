@@ -2,7 +2,6 @@
 -- whether more may be left.
 --
 -- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
 create or replace function _sweep_suspects(n integer)
 returns boolean

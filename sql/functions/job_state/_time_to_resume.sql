@@ -1,8 +1,6 @@
 -- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
 -- prerequisite. The caller sets its run_at to infinity.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  resume_at can store either a due time or a position in a group. A job that is not yet due
 --         keeps its time, so that it cannot start early. Any other job keeps its position.
 --         A group parks only due jobs (_park_group_jobs), so it does not need this function.

@@ -1,7 +1,4 @@
 -- _tombstone: returns link.job_id for a row that only records that on_id has failed.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _tombstone()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_holds_slot()
 returns integer
 language sql

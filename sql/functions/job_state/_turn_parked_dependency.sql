@@ -1,7 +1,4 @@
 -- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_parked_dependency()
 returns integer
 language sql

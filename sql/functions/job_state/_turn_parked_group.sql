@@ -1,7 +1,4 @@
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_parked_group()
 returns integer
 language sql

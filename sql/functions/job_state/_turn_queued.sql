@@ -1,7 +1,4 @@
 -- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_queued()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _turn_unparked()
 returns integer
 language sql

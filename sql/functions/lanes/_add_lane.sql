@@ -2,7 +2,6 @@
 --
 -- Locks:  as _kept_lane and _register_producer. Concurrent producers may insert the same lane
 --         twice.
--- Raises: nothing.
 create or replace function _add_lane(
   lane_id bigint,
   ordered boolean default false,

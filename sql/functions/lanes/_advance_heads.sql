@@ -2,7 +2,6 @@
 -- returns whether a head is behind, that is, still within a run of expired jobs.
 --
 -- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
--- Raises: nothing.
 -- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
 create or replace function _advance_heads(queue_id bigint)
 returns boolean

@@ -1,7 +1,6 @@
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
 -- Locks:  watermark rows older than 10 seconds (SKIP LOCKED); as _record_passed_producers.
--- Raises: nothing.
 -- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
   lane_id bigint,

@@ -1,7 +1,4 @@
 -- _all_lanes: the lane id under which a producer registers for every lane.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _all_lanes()
 returns bigint
 language sql

@@ -2,7 +2,6 @@
 -- a lane in a time bucket.
 --
 -- Locks:  as _lock_is_free.
--- Raises: nothing.
 create or replace function _bucket_is_free(lane_id bigint, bucket timestamptz)
 returns boolean
 language sql

@@ -1,7 +1,4 @@
 -- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
 returns bigint
 language sql

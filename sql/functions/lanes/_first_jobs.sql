@@ -1,7 +1,5 @@
 -- _first_jobs: returns the first n jobs of a lane in a range of run_at, in claim order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _first_jobs(
   lane bigint,

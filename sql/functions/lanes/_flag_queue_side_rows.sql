@@ -1,7 +1,6 @@
 -- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
 --
 -- Locks:  as _add_lane.
--- Raises: nothing.
 create or replace function _flag_queue_side_rows(queue_id bigint)
 returns void
 language plpgsql

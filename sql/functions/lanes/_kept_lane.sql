@@ -2,7 +2,6 @@
 --
 -- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
 --         jobs.
--- Raises: nothing.
 -- Notes:  Call it in FROM, where the planner inlines it, and call _add_lane if it returns no row.
 --         The lane of priority 0 is never removed and needs no check.
 --         Maintenance locks a lane's rows and then looks for producers; a producer registers and

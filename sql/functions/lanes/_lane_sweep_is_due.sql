@@ -1,7 +1,4 @@
 -- _lane_sweep_is_due: returns whether a claim should sweep the lane with this watermark.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lane_sweep_is_due(watermark mark, clock timestamptz)
 returns boolean
 language sql

@@ -1,7 +1,6 @@
 -- _lock_is_free: returns whether no other session holds an advisory lock.
 --
 -- Locks:  tries the lock exclusively and releases it at once.
--- Raises: nothing.
 create or replace function _lock_is_free(key bigint)
 returns boolean
 language sql

@@ -2,7 +2,6 @@
 -- exclusive mode.
 --
 -- Locks:  tries the lock in shared mode and releases it at once.
--- Raises: nothing.
 create or replace function _lock_is_shareable(key bigint)
 returns boolean
 language sql

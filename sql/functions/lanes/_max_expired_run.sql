@@ -1,7 +1,5 @@
 -- _max_expired_run: the number of expired jobs that one scan of a lane may pass.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This exceeds the rows of a budget, because passing a job only reads it.
 create or replace function _max_expired_run()
 returns integer

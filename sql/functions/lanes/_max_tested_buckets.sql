@@ -1,8 +1,5 @@
 -- _max_tested_buckets: the number of time buckets whose locks one call tests. They span ten
 -- minutes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_tested_buckets()
 returns integer
 language sql

@@ -1,7 +1,6 @@
 -- _no_open_producer: returns true only if no other transaction is a producer of a lane.
 --
 -- Locks:  as _lock_is_free.
--- Raises: nothing.
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
 language sql

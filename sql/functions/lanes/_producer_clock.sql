@@ -1,7 +1,6 @@
 -- _producer_clock: does the same as _register_producer, in a form that the planner inlines.
 --
 -- Locks:  as _register_producer.
--- Raises: nothing.
 -- Notes:  The two common cases do not call _register_producer, which a new session would first have
 --         to compile and plan.
 --         The argument is evaluated several times, so it should be a column or a variable.

@@ -2,7 +2,6 @@
 -- Time buckets before `since` are ignored.
 --
 -- Locks:  tries the advisory locks of the lane and of past buckets, and releases each at once.
--- Raises: nothing.
 -- Notes:  The caller must read jobs in a later statement to see all commits before that time.
 --         Transaction ids cannot replace these locks. pg_snapshot_xmax misses open producers, and
 --         with pg_snapshot_xmin an unrelated open transaction stops every watermark.

@@ -1,7 +1,5 @@
 -- _queue_lanes: returns the lanes of a queue, each with the position from which to read its jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The position is the lane's tail watermark, unless the clock was set back before it.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _queue_lanes(queue_id bigint, clock timestamptz)

@@ -1,7 +1,4 @@
 -- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_tail(queue_id bigint, clock timestamptz)
 returns timestamptz
 language plpgsql

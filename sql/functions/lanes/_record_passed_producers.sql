@@ -2,7 +2,6 @@
 -- and `until`. The caller has moved the head to `until` or beyond.
 --
 -- Locks:  as _bucket_is_free.
--- Raises: nothing.
 -- Notes:  Only the end of a long range is tested. _advance_tail records an earlier producer.
 create or replace function _record_passed_producers(
   lane_id bigint,

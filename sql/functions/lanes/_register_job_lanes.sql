@@ -2,7 +2,6 @@
 -- run_at.
 --
 -- Locks:  as _register_producer, for each lane.
--- Raises: nothing.
 create or replace function _register_job_lanes(ids bigint[])
 returns timestamptz
 language plpgsql

@@ -2,7 +2,6 @@
 --
 -- Locks:  shared advisory locks on the lane and on its current time bucket, until the transaction
 --         ends. Producers never wait for each other.
--- Raises: nothing.
 -- Notes:  Jobs do not commit in run_at order, so a watermark could pass an uncommitted job and hide
 --         it from claims. Watermarks therefore stop at the first locked bucket (_producer_horizon).
 create or replace function _register_producer(lane_id bigint)

@@ -1,8 +1,5 @@
 -- _registered_lanes: returns the ids of the lanes for which this transaction is a producer,
 -- separated by commas. It returns null until the session first registers.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _registered_lanes()
 returns text
 language sql

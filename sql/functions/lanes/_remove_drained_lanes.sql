@@ -1,7 +1,6 @@
 -- _remove_drained_lanes: removes up to n lanes of a queue that have no jobs, and returns the count.
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
--- Raises: nothing.
 -- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer

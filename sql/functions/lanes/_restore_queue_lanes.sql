@@ -1,7 +1,5 @@
 -- _restore_queue_lanes: adds each missing lane of a queue that has jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue.
 create or replace function _restore_queue_lanes(queue_id bigint)
 returns void

@@ -1,7 +1,5 @@
 -- _set_registered_lanes: sets what _registered_lanes returns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The setting is local to the transaction, so a rollback to a savepoint undoes it together
 --         with the producer's locks.
 create or replace function _set_registered_lanes(lane_ids text)

@@ -1,8 +1,6 @@
 -- _starts_with_expired_job: returns whether the first unclaimed job of any lane of a queue has
 -- expired.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner settings are those of _run_claim.
 create or replace function _starts_with_expired_job(queue_id bigint, clock timestamptz)
 returns boolean

@@ -1,7 +1,4 @@
 -- _sweep_bounds: returns the watermark between whose tail and head a lane is swept.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_bounds(lane_id bigint, clock timestamptz)
 returns mark
 language plpgsql

@@ -1,7 +1,4 @@
 -- _time_bucket: returns the start of the 100 ms bucket that contains an instant.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _time_bucket(instant timestamptz)
 returns timestamptz
 language sql

@@ -1,7 +1,5 @@
 -- _watermark: returns the current watermark of a lane, or no row if it has none.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
 --         relies on the pinned search_path of the calling function.
 --         After the clock is set back, new jobs can lie below the watermark. Callers guard against

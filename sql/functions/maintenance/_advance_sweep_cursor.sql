@@ -1,8 +1,6 @@
 -- _advance_sweep_cursor: records where the next sweep starts, and returns whether any queue may
 -- still have work.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
 create or replace function _advance_sweep_cursor(
   visited bigint[],

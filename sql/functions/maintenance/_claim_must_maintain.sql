@@ -1,7 +1,5 @@
 -- _claim_must_maintain: returns whether a claim maintains its queue, unless another session does.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `defers` is the option defer_maintenance. It skips the maintenance between the sweeps of
 --         two seconds, which only advances the heads.
 create or replace function _claim_must_maintain(queue_id bigint, defers boolean)

@@ -1,7 +1,4 @@
 -- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false, and maintenance due.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _clear_unfinished_maintenance(queue_id bigint)
 returns text
 language sql

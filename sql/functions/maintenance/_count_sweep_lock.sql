@@ -1,7 +1,4 @@
 -- _count_sweep_lock: adds one to _sweep_locks_tried.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _count_sweep_lock()
 returns text
 language sql

@@ -2,7 +2,6 @@
 -- returns their number.
 --
 -- Locks:  as _add_to_series and _dead_letter_jobs. The caller has locked the job rows.
--- Raises: nothing.
 create or replace function _dead_letter_expired(ids bigint[])
 returns bigint
 language plpgsql

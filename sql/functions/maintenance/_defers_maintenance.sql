@@ -1,8 +1,5 @@
 -- _defers_maintenance: returns whether the current claim has the option defer_maintenance. Such a
 -- claim runs maintenance only if its session has not yet swept the queue in the current second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _defers_maintenance()
 returns boolean
 language sql

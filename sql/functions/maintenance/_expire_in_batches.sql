@@ -2,7 +2,6 @@
 -- number. It runs at least one batch.
 --
 -- Locks:  as _expire_oldest_jobs.
--- Raises: nothing.
 create or replace function _expire_in_batches(n integer, max_batches integer)
 returns bigint
 language plpgsql

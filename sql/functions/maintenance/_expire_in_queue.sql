@@ -1,7 +1,6 @@
 -- _expire_in_queue: dead-letters up to n expired jobs for one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
--- Raises: nothing.
 -- Notes:  `whole` is true for sweep_queue, which expires only the queue's own jobs and can search
 --         all of each lane. A claim also expires jobs of other queues.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)

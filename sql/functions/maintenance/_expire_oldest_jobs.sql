@@ -1,7 +1,6 @@
 -- _expire_oldest_jobs: dead-letters up to n expired jobs of any queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
--- Raises: nothing.
 create or replace function _expire_oldest_jobs(n integer)
 returns bigint
 language plpgsql

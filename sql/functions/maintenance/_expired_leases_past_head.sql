@@ -1,8 +1,5 @@
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane. Round robin can add up to 10 * n others.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expired_leases_past_head(
   lane_id bigint,
   head timestamptz,

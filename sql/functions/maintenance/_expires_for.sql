@@ -1,8 +1,5 @@
 -- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
 -- those of the queue itself, and those that become its dead letters.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _expires_for(queue_id bigint, lane_id bigint)
 returns boolean
 language plpgsql

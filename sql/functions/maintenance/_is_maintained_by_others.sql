@@ -2,7 +2,6 @@
 -- another session is maintaining the queue or has just done so.
 --
 -- Locks:  as _try_sweep_lock. That lock makes other claims leave the maintenance to this one.
--- Raises: nothing.
 -- Notes:  The planner settings are those of the caller. _set_next_maintenance needs
 --         extra_float_digits.
 create or replace function _is_maintained_by_others(queue_id bigint)

@@ -1,7 +1,4 @@
 -- _jobs_checked_past_head: how many jobs from a lane's head a claim checks for expired leases.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_checked_past_head()
 returns integer
 language sql

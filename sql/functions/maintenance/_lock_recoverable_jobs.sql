@@ -2,7 +2,6 @@
 -- past its head. It returns their ids by kind, with null for a kind that has none.
 --
 -- Locks:  the job rows (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, unless
 --         _is_refunded holds, and otherwise `retryable`.
 --         A `late` job has no lease, and was committed after the head had passed it.

@@ -2,7 +2,6 @@
 -- may proceed.
 --
 -- Locks:  as _run_maintenance_steps.
--- Raises: nothing.
 -- Notes:  Call it if _claim_must_maintain. _set_next_maintenance needs extra_float_digits.
 create or replace function _maintain_for_claim(queue_id bigint)
 returns boolean

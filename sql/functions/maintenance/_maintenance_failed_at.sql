@@ -1,8 +1,5 @@
 -- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
 -- null if it has not.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_failed_at(queue_id bigint)
 returns timestamptz
 language sql

@@ -1,8 +1,5 @@
 -- _maintenance_interval: the seconds for which a session's claims skip maintenance after they have
 -- run it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_interval()
 returns double precision
 language sql

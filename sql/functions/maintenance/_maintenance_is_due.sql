@@ -1,7 +1,5 @@
 -- _maintenance_is_due: returns whether this session's next maintenance of a queue is due.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
 --         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
 create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)

@@ -1,8 +1,6 @@
 -- _maintenance_is_pausing: returns whether this session puts off the unfinished maintenance of a
 -- queue, so that due jobs can run.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without a due job the pause ends at once, because maintenance may make jobs ready.
 create or replace function _maintenance_is_pausing(queue_id bigint)
 returns boolean

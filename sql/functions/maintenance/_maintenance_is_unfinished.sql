@@ -1,7 +1,4 @@
 -- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _maintenance_is_unfinished(queue_id bigint)
 returns boolean
 language sql

@@ -2,7 +2,6 @@
 -- to recover. With a null position, that sweep starts at the tail.
 --
 -- Locks:  the cursor's previous row (SKIP LOCKED).
--- Raises: nothing.
 create or replace function _move_recovery_cursor(lane_id bigint, run_at timestamptz, job_id bigint)
 returns void
 language plpgsql

@@ -1,8 +1,6 @@
 -- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
 -- time is negated while work is left, and is 0 before the first maintenance.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The value is a session setting, so the check accesses no table.
 create or replace function _next_maintenance_at(queue_id bigint)
 returns double precision

@@ -2,8 +2,6 @@
 -- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
 -- has reached the highest.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
 create or replace function _next_queues(after bigint, n bigint)
 returns bigint[]

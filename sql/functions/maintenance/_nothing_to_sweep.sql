@@ -1,7 +1,4 @@
 -- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- sweep(n) or sweep_queue. It returns the queue in which it has reached a limit, if any.
 --
 -- Locks:  as _park_blocked_groups, up to max_batches times, and _advance_heads.
--- Raises: nothing.
 -- Notes:  Claims park too, but a consumer that is busy, or stops at an empty claim, may make too
 --         few of them to keep up. One queue may use all the rows of the call, because no job behind
 --         a backlog runs until all of it is parked.

@@ -1,7 +1,4 @@
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
 returns text
 language sql

@@ -1,7 +1,4 @@
 -- _record_maintenance_failure: records when the maintenance of a queue failed in this session.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
 returns text
 language sql

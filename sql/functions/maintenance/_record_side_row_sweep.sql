@@ -1,7 +1,4 @@
 -- _record_side_row_sweep: makes _side_rows_are_swept true for the rest of the minute.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_side_row_sweep(clock timestamptz)
 returns text
 language sql

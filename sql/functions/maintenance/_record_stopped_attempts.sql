@@ -2,7 +2,6 @@
 -- outage, and passes the count of crashes and the state as a suspect on to the next attempts.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
--- Raises: nothing.
 -- Notes:  The new rows of crash_count apply only after the requeue, so _sweep_crash_counts must not
 --         run in between. The caller has already added the attempts to job_error.
 create or replace function _record_stopped_attempts(job_ids bigint[])

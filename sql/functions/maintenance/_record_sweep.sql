@@ -1,7 +1,4 @@
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _record_sweep(unfinished boolean default false)
 returns bigint
 language sql

@@ -3,7 +3,6 @@
 --
 -- Locks:  as _bucket_is_free; the rows of passed_producer and of the jobs (SKIP LOCKED); as
 --         _requeue_swept_jobs.
--- Raises: nothing.
 -- Notes:  _sweep_lane finds these jobs too, but it starts at the tail and pauses after a slow
 --         search. This search starts at the producer's bucket and is not repeated, so it needs no
 --         pause.

@@ -2,7 +2,6 @@
 -- of each kind and returns the number of jobs repaired.
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
--- Raises: nothing.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql

@@ -3,7 +3,6 @@
 --
 -- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
 --         The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  failed has the ids of the expired leases that use their attempts, in ascending order, and
 --         errors has their errors. The other retryable jobs are changed as by release_many.
 create or replace function _requeue_swept_jobs(

@@ -1,7 +1,5 @@
 -- _select_queues_to_sweep: returns the ids of the queues that sweep(n) visits, in order.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A pass visits all queues in id order, and can take several calls. earlier_work_left means
 --         that an earlier call of this pass left work which this call may not reach.
 create or replace function _select_queues_to_sweep(

@@ -1,7 +1,4 @@
 -- _set_deferred_maintenance: sets what _defers_maintenance returns.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_deferred_maintenance(defers boolean)
 returns text
 language sql

@@ -1,7 +1,5 @@
 -- _set_next_maintenance: sets the time that _next_maintenance_at returns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The caller sets extra_float_digits, so that the stored text is exact.
 create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
 returns text

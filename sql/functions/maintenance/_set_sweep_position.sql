@@ -1,7 +1,4 @@
 -- _set_sweep_position: stores what _sweep_position returns.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_sweep_position(after_id bigint, work_left boolean)
 returns void
 language plpgsql

@@ -1,8 +1,5 @@
 -- _side_rows_are_swept: returns whether a claim of this session has finished _sweep_side_rows in
 -- the current minute.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _side_rows_are_swept(clock timestamptz)
 returns boolean
 language sql

@@ -2,7 +2,6 @@
 --
 -- Locks:  as _park_blocked_groups, _remove_drained_lanes, _sweep_queue, _sweep_side_rows and
 --         _trim_unswept_history.
--- Raises: nothing.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql

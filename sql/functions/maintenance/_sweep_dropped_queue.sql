@@ -1,7 +1,6 @@
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
--- Raises: nothing.
 -- Notes:  Such jobs come from producers that committed after drop_queue.
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint

@@ -1,8 +1,5 @@
 -- _sweep_is_done: returns whether this session has finished the maintenance of a queue in the
 -- current second.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
 returns boolean
 language sql

@@ -1,7 +1,6 @@
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
 -- Locks:  as _recover_late_jobs and _sweep_lane.
--- Raises: nothing.
 -- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
 --         down until the call's budget is spent. n limits the jobs of each lane.
 create or replace function _sweep_lanes(

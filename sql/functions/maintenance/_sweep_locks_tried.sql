@@ -1,7 +1,4 @@
 -- _sweep_locks_tried: returns how many sweep locks this transaction has tried to keep.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_locks_tried()
 returns integer
 language sql

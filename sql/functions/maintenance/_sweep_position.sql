@@ -1,8 +1,5 @@
 -- _sweep_position: returns the queue after which the next sweep starts, and whether a task has left
 -- work in the current pass over the queues.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sweep_position(out after_id bigint, out work_left boolean)
 language plpgsql
 stable

@@ -2,7 +2,6 @@
 -- for each task.
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
--- Raises: nothing.
 -- Notes:  n and the call's budget (_budget) limit each task. `whole` is true for sweep and
 --         sweep_queue, and false for a claim.
 create or replace function _sweep_queue(

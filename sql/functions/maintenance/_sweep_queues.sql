@@ -2,7 +2,6 @@
 -- queue in which a task reached its limit, if any.
 --
 -- Locks:  as _sweep_whole_queue and _sweep_dropped_queue.
--- Raises: nothing.
 create or replace function _sweep_queues(
   ids bigint[],
   n integer,

@@ -1,7 +1,5 @@
 -- _sweep_second: returns the second of Unix time to which a claim's sweep belongs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each second begins one interval early, so that schedules fire on time.
 create or replace function _sweep_second(unix_time double precision)
 returns double precision

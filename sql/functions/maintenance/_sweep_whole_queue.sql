@@ -3,7 +3,6 @@
 --
 -- Locks:  as _remove_drained_lanes, _advance_heads and _sweep_queue; tries table queue if the
 --         queue's pause has reached its end.
--- Raises: nothing.
 create or replace function _sweep_whole_queue(
   queue_id bigint,
   n integer,

@@ -2,7 +2,6 @@
 --
 -- Locks:  tries an advisory lock on (queue, second), so a long transaction blocks sweeps only for
 --         that second. A transaction keeps its first 16 such locks and only tests later ones.
--- Raises: nothing.
 -- Notes:  The lock only saves work. Concurrent sweeps skip each other's rows.
 --         _is_maintained_by_others passes negative numbers, which stand for shorter intervals.
 create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)

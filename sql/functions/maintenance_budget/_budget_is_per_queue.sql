@@ -1,7 +1,5 @@
 -- _budget_is_per_queue: returns whether sweep(n) gives each queue its own n rows.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It does so from the default n up, so that a scheduler that calls sweep once a minute
 --         keeps up with many queues.
 create or replace function _budget_is_per_queue(n integer)

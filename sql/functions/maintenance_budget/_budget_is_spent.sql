@@ -1,8 +1,6 @@
 -- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
 -- of one queue, has reached its limit in this call.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
 --         again.
 create or replace function _budget_is_spent()

@@ -1,7 +1,4 @@
 -- _claim_budget_bytes: the bytes of jobs that each maintenance task may handle in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _claim_budget_bytes()
 returns bigint
 language sql

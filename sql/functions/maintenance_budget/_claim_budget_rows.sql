@@ -1,7 +1,4 @@
 -- _claim_budget_rows: the rows that each maintenance task may handle in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _claim_budget_rows()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _cost_of_review: the rows that maintenance charges for each call of _review_cancelled_job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _cost_of_review()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _job_bytes(job_id bigint)
 returns bigint
 language plpgsql

@@ -1,8 +1,6 @@
 -- _job_writes: returns a counter that increases with each job that this transaction updates or
 -- deletes.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The server counts the rows, so the counter includes all that a step causes indirectly.
 create or replace function _job_writes()
 returns bigint

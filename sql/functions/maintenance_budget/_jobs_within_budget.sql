@@ -1,8 +1,5 @@
 -- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
 -- order, and charges them to its budget.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _jobs_within_budget(task text, ids bigint[])
 returns bigint[]
 language plpgsql

@@ -1,8 +1,6 @@
 -- _new_write_limit: returns the value of _job_writes at which a call that begins to claim now must
 -- stop parking, unparking, evaluating or cancelling the jobs in its way.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A claim passes this value to each of those steps as `write_limit`, in all rounds and
 --         queues, so their limits do not multiply. A step that reaches it has called
 --         _record_progress, and so the consumer claims again.

@@ -1,7 +1,4 @@
 -- _open_claim_budget: opens the budget for the maintenance in a claim.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _open_claim_budget()
 returns void
 language plpgsql

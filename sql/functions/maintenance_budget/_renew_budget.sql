@@ -1,8 +1,6 @@
 -- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
 -- one of them had used.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Null selects every task that has begun.
 create or replace function _renew_budget(task text default null)
 returns bigint

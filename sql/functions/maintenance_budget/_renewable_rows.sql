@@ -1,8 +1,5 @@
 -- _renewable_rows: returns how many rows sweep(n) may add to its first n through _renew_budget. A
 -- call stops adding rows at a total of 100,000.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _renewable_rows(n integer)
 returns bigint
 language sql

@@ -1,7 +1,4 @@
 -- _writes_until: returns how many more jobs the transaction may write until it reaches write_limit.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _writes_until(write_limit bigint)
 returns bigint
 language sql

@@ -1,7 +1,5 @@
 -- _channel: returns the notification channel of a queue, pgq_<oid>_<queue id>.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Any role can listen on any channel, so the name contains only ids.
 create or replace function _channel(queue_id bigint)
 returns text

@@ -1,7 +1,4 @@
 -- _idle_lock_key: returns the key of the advisory lock that idle consumers of a queue hold.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _idle_lock_key(queue_id bigint)
 returns bigint
 language sql

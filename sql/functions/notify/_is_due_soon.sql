@@ -1,7 +1,5 @@
 -- _is_due_soon: returns whether a new job is due soon enough to notify idle consumers of it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Consumers find a later job by polling.
 create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
 returns boolean

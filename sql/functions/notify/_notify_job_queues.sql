@@ -2,7 +2,6 @@
 -- that no longer count toward max_running.
 --
 -- Locks:  as _notify_of_jobs.
--- Raises: nothing.
 create or replace function _notify_job_queues(ids bigint[])
 returns void
 language plpgsql

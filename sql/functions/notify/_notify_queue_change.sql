@@ -1,8 +1,6 @@
 -- _notify_queue_change: tells workers that a queue was created or dropped. The payload is empty for
 -- a new queue, and the channel of a dropped one.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A queue that is created again has another channel and idle lock. A notification only
 --         makes a worker call wait_begin again, so all installations can share the channel.
 create or replace function _notify_queue_change(changed queue, dropped boolean)

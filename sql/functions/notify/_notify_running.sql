@@ -1,7 +1,6 @@
 -- _notify_running: tells workers which running jobs the caller is about to end.
 --
 -- Locks:  none. The caller has locked the job rows.
--- Raises: nothing.
 -- Notes:  A notification only makes the job's worker renew the lease early. So all installations
 --         can share the channel, and a forged notification ends no job.
 create or replace function _notify_running(ids bigint[])

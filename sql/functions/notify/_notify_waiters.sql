@@ -1,8 +1,6 @@
 -- _notify_waiters: returns the number of sessions, in all databases, that wait for the lock of
 -- NOTIFY.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A transaction that has notified locks "database 0" until its commit is durable.
 create or replace function _notify_waiters()
 returns integer

@@ -1,7 +1,6 @@
 -- _apply_item: validates an element of the option `items`, and returns the request with the values
 -- that the element overrides.
 --
--- Locks:  none.
 -- Raises: 22023, JQ001, JQ005.
 create or replace function _apply_item(r job_request, item jsonb)
 returns job_request

@@ -1,6 +1,5 @@
 -- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
 --
--- Locks:  none.
 -- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
 -- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
 --         group, so one job per key runs at a time, even after a retry or redrive. exclusive also

@@ -1,7 +1,6 @@
 -- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
 -- arguments, and `items` is the option of that name or null.
 --
--- Locks:  none.
 -- Raises: 22023, JQ005 for an invalid item; DETAIL names it.
 -- Notes:  A job without a dedup key ignores the dedup options of the batch.
 create or replace function _batch_requests(

@@ -1,7 +1,6 @@
 -- _complete_request: runs the stages of enqueue that check and resolve a request, and returns it.
 -- The caller has applied _apply_job_options.
 --
--- Locks:  none.
 -- Raises: as _check_job and _resolve_request.
 create or replace function _complete_request(target queue, request job_request)
 returns job_request

@@ -1,8 +1,6 @@
 -- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
 -- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  If keep_done is null, that of the request applies.
 create or replace function _kept_by_replacement(
   replaced job,

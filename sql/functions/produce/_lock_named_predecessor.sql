@@ -2,7 +2,6 @@
 -- named it in depends_on.
 --
 -- Locks:  the predecessor's row FOR KEY SHARE.
--- Raises: nothing.
 -- Notes:  A job that fails is locked before its ordinary links. The replacement deletes such a link
 --         and its commit locks the predecessor, which would be the opposite order.
 create or replace function _lock_named_predecessor(job_id bigint, predecessor_id bigint)

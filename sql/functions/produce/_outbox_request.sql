@@ -1,6 +1,5 @@
 -- _outbox_request: returns the request that the arguments of enqueue_outbox describe.
 --
--- Locks:  none.
 -- Raises: 22023 for a link or a value of the wrong type.
 create or replace function _outbox_request(payload jsonb, headers jsonb, options jsonb)
 returns job_request

@@ -1,7 +1,4 @@
 -- _request_may_wait: returns whether the job of a request is suspended or depends on other jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _request_may_wait(r job_request)
 returns boolean
 language sql

@@ -1,7 +1,6 @@
 -- _resolve_request: checks the settings, keys and links of a request. Returns it with the retry
 -- settings that retry_for chooses, and with the keys of the queue's policy.
 --
--- Locks:  none.
 -- Raises: as _checked_request, _apply_retry_for and _apply_policy.
 -- Notes:  The caller has applied _apply_job_options.
 create or replace function _resolve_request(target queue, r job_request)

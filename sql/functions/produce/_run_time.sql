@@ -1,6 +1,5 @@
 -- _run_time: returns when a job that is enqueued at `clock` becomes due.
 --
--- Locks:  none.
 -- Raises: nothing; delay has passed _check_duration.
 create or replace function _run_time(clock timestamptz, delay interval, run_at timestamptz)
 returns timestamptz

@@ -1,7 +1,6 @@
 -- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
 -- error messages.
 --
--- Locks:  none.
 -- Raises: 22023 if the tree has more than max_jobs nodes.
 -- Notes:  Descends one level past max_depth, so that _check_node can reject that level.
 create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)

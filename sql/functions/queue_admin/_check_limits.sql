@@ -1,6 +1,5 @@
 -- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_limits(
   policy text,

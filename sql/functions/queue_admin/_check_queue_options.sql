@@ -1,6 +1,5 @@
 -- _check_queue_options: validates `options` of create_queue and alter_queue.
 --
--- Locks:  none.
 -- Raises: as _check_options; 22023 for an invalid value.
 create or replace function _check_queue_options(options jsonb)
 returns void

@@ -1,7 +1,6 @@
 -- _check_stranded_work: rejects the drop of a queue that has dead jobs or jobs that a death has
 -- cancelled, which could then never return, or that an on_failure names.
 --
--- Locks:  none.
 -- Raises: JQ004.
 -- Notes:  No index has the queue of an on_failure, so all jobs with that option are read. Dead jobs
 --         and dead letters count, because they can return and die again.

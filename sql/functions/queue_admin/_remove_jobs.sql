@@ -2,7 +2,6 @@
 -- are deleted only if `running` is true.
 --
 -- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs; their rows of imported_job.
--- Raises: nothing.
 -- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
 returns bigint

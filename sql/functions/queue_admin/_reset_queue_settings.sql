@@ -1,7 +1,6 @@
 -- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
 -- new queue, which gets all defaults.
 --
--- Locks:  none.
 -- Raises: 22023 for an unknown name.
 create or replace function _reset_queue_settings(settings queue, reset text[])
 returns queue

@@ -1,7 +1,6 @@
 -- _set_queue_options: stores validated queue options, and returns whether any changed.
 --
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
--- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
 --         max_crashes gets its default instead. A queue without that option or group_rate_limit has
 --         no such limit, so unlimited() removes them.

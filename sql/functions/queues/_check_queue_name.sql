@@ -1,6 +1,5 @@
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_queue_name(queue text)
 returns void

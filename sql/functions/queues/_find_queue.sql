@@ -1,6 +1,5 @@
 -- _find_queue: returns the current version of the named queue.
 --
--- Locks:  none.
 -- Raises: 22023 if the name is null; JQ001 if the queue does not exist.
 -- Notes:  The collation is explicit because an argument carries that of the caller's column.
 --         enqueue and claim read the queue in their own statements and call this for the error.

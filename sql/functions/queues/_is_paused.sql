@@ -1,7 +1,4 @@
 -- _is_paused: returns whether a queue is paused now, given its id and its column `paused`.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_paused(queue_id bigint, paused boolean)
 returns boolean
 language sql

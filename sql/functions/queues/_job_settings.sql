@@ -1,7 +1,6 @@
 -- _job_settings: returns the settings that apply to a job, given its queue version and an object
 -- with its own values.
 --
--- Locks:  none.
 -- Raises: a data exception if an own value does not have the type of its setting.
 create or replace function _job_settings(settings queue, own jsonb default '{}')
 returns jsonb

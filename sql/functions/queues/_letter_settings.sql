@@ -1,7 +1,6 @@
 -- _letter_settings: returns the _job_settings of the job in a dead letter, and those of them that
 -- are its own. `origin` is any version of the job's queue.
 --
--- Locks:  none.
 -- Raises: a data exception if restore_data has an invalid value.
 -- Notes:  A dead letter from release 0004 does not list the job's own settings. They are taken to
 --         be those that differ from the queue's at the time of the enqueue.

@@ -1,8 +1,6 @@
 -- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
 -- a job, which may be null, and the settings of its queue.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  retry_max_delay only stops the growth of a given retry_delay. A queue's delay of 500 ms
 --         is the default, which a lower limit does shorten.
 create or replace function _max_retry_delay(

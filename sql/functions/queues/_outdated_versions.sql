@@ -1,7 +1,5 @@
 -- _outdated_versions: returns the queue versions whose _job_settings are not the current ones.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An empty array stands for all queues.
 create or replace function _outdated_versions(queue_ids bigint[])
 returns bigint[]

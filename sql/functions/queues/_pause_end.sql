@@ -1,8 +1,5 @@
 -- _pause_end: returns the end of the pause of a queue whose column `paused` is true. It may have
 -- passed, and is infinity if the pause has no end.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _pause_end(queue_id bigint)
 returns timestamptz
 language plpgsql

@@ -1,7 +1,4 @@
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _policy_frees_key_on_claim(policy text)
 returns boolean
 language sql

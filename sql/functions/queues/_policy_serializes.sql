@@ -1,7 +1,4 @@
 -- _policy_serializes: returns whether a queue policy runs one job per key at a time.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _policy_serializes(policy text)
 returns boolean
 language sql

@@ -1,7 +1,5 @@
 -- _queue_ids: returns the ids of the current queue and of the dropped queues that have a name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The current queue is first, followed by the others in descending order of their last
 --         version. Each branch of the union has its own partial index.
 create or replace function _queue_ids(queue text)

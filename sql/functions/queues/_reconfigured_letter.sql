@@ -1,8 +1,6 @@
 -- _reconfigured_letter: returns the payload of a dead letter after its job has got the current
 -- settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Without restore_data, the job gets the current settings when it is replayed.
 create or replace function _reconfigured_letter(letter jsonb)
 returns jsonb

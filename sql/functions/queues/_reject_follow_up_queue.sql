@@ -1,6 +1,5 @@
 -- _reject_follow_up_queue: raises the error for an on_failure whose queue is not in this database.
 --
--- Locks:  none.
 -- Raises: JQ001.
 -- Notes:  Only a router knows where the queue is. An installation knows that it is a shard if
 --         set_shard has limited its job ids, which shard 0 does not require.

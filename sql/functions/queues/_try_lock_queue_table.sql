@@ -2,7 +2,6 @@
 -- did.
 --
 -- Locks:  tries table queue, held until the transaction ends.
--- Raises: nothing.
 create or replace function _try_lock_queue_table()
 returns boolean
 language plpgsql

@@ -1,7 +1,4 @@
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_run_limit(queue_id bigint)
 returns interval
 language plpgsql

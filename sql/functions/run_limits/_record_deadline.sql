@@ -2,7 +2,6 @@
 -- returns null if the job has no max_run_time.
 --
 -- Locks:  none. The caller has locked the job.
--- Raises: nothing.
 create or replace function _record_deadline(
   job_id bigint,
   old_token bigint,

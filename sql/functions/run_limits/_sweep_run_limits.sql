@@ -2,7 +2,6 @@
 -- whose job is no longer stored, and returns whether more may be due.
 --
 -- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
--- Raises: nothing.
 -- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean

@@ -1,6 +1,5 @@
 -- _check_edited_job: rejects an edit of a schedule that would make its ticks fail.
 --
--- Locks:  none.
 -- Raises: 22023; JQ007 payload or headers too large.
 -- Notes:  Only changes are checked, so that a schedule that already fails can be paused.
 create or replace function _check_edited_job(before schedule, edited schedule)

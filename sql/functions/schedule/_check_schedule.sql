@@ -1,6 +1,5 @@
 -- _check_schedule: validates the name and the misfire and overlap options of a schedule.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_schedule(
   name text,

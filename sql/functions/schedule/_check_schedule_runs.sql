@@ -1,6 +1,5 @@
 -- _check_schedule_runs: rejects a schedule that has no further tick.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
 returns void

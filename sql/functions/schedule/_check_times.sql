@@ -1,6 +1,5 @@
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void

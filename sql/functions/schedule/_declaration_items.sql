@@ -2,7 +2,6 @@
 -- named application no longer lists.
 --
 -- Locks:  none. The caller has locked schedule_declaration.
--- Raises: nothing.
 -- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
 create or replace function _declaration_items(
   list schedule_declaration,

@@ -2,7 +2,6 @@
 -- replaced, if ever. The outline is everything except payloads and headers.
 --
 -- Locks:  none. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _declaration_status(
   list schedule_declaration,
   out in_force boolean,

@@ -1,7 +1,6 @@
 -- _delete_dormant_schedules: deletes those of the named schedules that are dormant.
 --
 -- Locks:  their rows of declared_schedule and schedule (SKIP LOCKED); as _prune_schedule.
--- Raises: nothing.
 create or replace function _delete_dormant_schedules(names text[])
 returns void
 language plpgsql

@@ -1,7 +1,6 @@
 -- _forget_lost_jobs: clears the last job of each schedule, if unlogged storage has lost it.
 --
 -- Locks:  as _handle_failover; the rows of those schedules (SKIP LOCKED).
--- Raises: nothing.
 -- Notes:  Until then, the id behaves like that of a finished job, because no other job gets it.
 create or replace function _forget_lost_jobs()
 returns void

@@ -2,7 +2,6 @@
 -- were pruned, more than 30 days ago.
 --
 -- Locks:  those rows. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _forget_old_declarations(clock timestamptz)
 returns void
 language plpgsql

@@ -1,7 +1,4 @@
 -- _import_pause_note: returns the last_error of a schedule that an import has paused.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _import_pause_note()
 returns text
 language sql

@@ -1,7 +1,6 @@
 -- _is_frequent: returns whether a schedule is frequent at a tick, so that the next job soon does
 -- the work of a failed one.
 --
--- Locks:  none.
 -- Raises: as _next_tick.
 -- Notes:  The ticks of a cron expression can be uneven, and the last one before a gap has no such
 --         successor. run_schedule passes a time between ticks, which needs two within the hour.

@@ -1,7 +1,5 @@
 -- _is_paused_by_import: returns whether a schedule is paused only because it is an imported copy.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Unlike the pause of an administrator, this one ends with the next call of schedule. That
 --         call would have started the schedule if the import had not created it.
 create or replace function _is_paused_by_import(checked schedule)

@@ -1,8 +1,5 @@
 -- _is_same_application: returns whether a name and queues belong to the application of a list.
 -- Applications with one name are distinct only if both give queues and have none in common.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_same_application(
   list schedule_declaration,
   application text,

@@ -1,7 +1,4 @@
 -- _json_digest: returns a hash of a JSON value.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _json_digest(value jsonb)
 returns bytea
 language sql

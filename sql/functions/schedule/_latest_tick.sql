@@ -1,7 +1,5 @@
 -- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Uses binary search, because a schedule may have missed many thousands of ticks.
 create or replace function _latest_tick(
   times bigint[],

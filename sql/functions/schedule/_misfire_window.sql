@@ -1,7 +1,4 @@
 -- _misfire_window: returns the given misfire_window of a schedule, or else its default.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _misfire_window(misfire text, given interval)
 returns interval
 language sql

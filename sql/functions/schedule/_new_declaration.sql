@@ -1,6 +1,5 @@
 -- _new_declaration: validates a list of schedules and returns its row for schedule_declaration.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
 returns schedule_declaration

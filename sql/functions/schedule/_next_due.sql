@@ -1,8 +1,5 @@
 -- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
 -- queue is paused.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _next_due(target queue)
 returns timestamptz
 language plpgsql

@@ -1,7 +1,6 @@
 -- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
 -- result of _parse_cron, or null with `every`.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the time zone.
 create or replace function _next_tick(
   times bigint[],

@@ -1,7 +1,6 @@
 -- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
 --
 -- Locks:  the rows of declared_schedule, schedule and schedule_owner, in that order.
--- Raises: nothing.
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
 language plpgsql

@@ -2,7 +2,6 @@
 -- the schedules that it has changed.
 --
 -- Locks:  the rows that change. The caller has locked schedule_declaration.
--- Raises: nothing.
 create or replace function _put_list_in_force(
   list schedule_declaration,
   changed text[],

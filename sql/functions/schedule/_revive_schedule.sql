@@ -1,7 +1,6 @@
 -- _revive_schedule: lets a schedule fire again if it is dormant.
 --
 -- Locks:  the row of declared_schedule, then that of schedule, if it is dormant.
--- Raises: nothing.
 create or replace function _revive_schedule(schedule_name text)
 returns void
 language plpgsql

@@ -1,7 +1,4 @@
 -- _rollout_period: returns the time for which a replaced list of schedules cannot return.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _rollout_period()
 returns interval
 language sql

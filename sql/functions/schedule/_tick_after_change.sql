@@ -1,6 +1,5 @@
 -- _tick_after_change: returns the first tick of a schedule whose timing has changed.
 --
--- Locks:  none.
 -- Raises: nothing; the caller has validated the timing.
 -- Notes:  The new timing starts from now or from the overdue tick, but never before a tick that was
 --         already processed.

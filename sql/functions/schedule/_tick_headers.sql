@@ -1,7 +1,5 @@
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The tick is formatted as ISO 8601 in UTC, regardless of the session's time zone.
 create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
 returns jsonb

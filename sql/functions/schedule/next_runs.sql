@@ -1,6 +1,5 @@
 -- next_runs: previews the run times of a cron expression or interval.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function next_runs(
   cron text default null,

@@ -1,8 +1,5 @@
 -- _argument_forms: returns an array of the JSON values that the text of a search stands for: the
 -- string, and the number or boolean with that spelling.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _argument_forms(value text)
 returns jsonb
 language plpgsql

@@ -1,7 +1,5 @@
 -- _argument_path: returns a JSON path that finds an argument with the given value in a payload.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Dots in the name separate the names of nested objects. In lax mode, each step also
 --         applies to the elements of an array.
 --         The depth is limited so that one deeply nested payload cannot exhaust the stack and make

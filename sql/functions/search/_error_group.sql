@@ -1,7 +1,5 @@
 -- _error_group: returns the pattern of an error, with <1 address> in place of e-mail addresses.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No result of _error_pattern has a digit. A filter can therefore tell <1 address> from the
 --         text of an error, and also accept a pattern that spells out an address.
 create or replace function _error_group(error text)

@@ -1,7 +1,5 @@
 -- _error_message: returns the message of an error, or null if it has none.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
 --         traceback. For the form of the literals, see _error_pattern.
 create or replace function _error_message(error text)

@@ -1,7 +1,5 @@
 -- _error_pattern: returns the message of an error, with # in place of ids and numbers.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  An id is a UUID, a hexadecimal word, or a word with two runs of digits.
 --         The result is null if there is no message. It has no trailing white space, which a user
 --         could not copy from a table.

@@ -1,8 +1,6 @@
 -- _failed_runs: returns how many runs of a job have failed, with or without using an attempt. A
 -- running attempt counts too.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are columns of job.
 create or replace function _failed_runs(job_id bigint, attempt integer, last_error text)
 returns integer

@@ -1,7 +1,4 @@
 -- _filter_direction: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _filter_direction(filter jsonb)
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _filter_sources: returns the tables that can hold jobs in the states that a filter selects.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _filter_sources(filter jsonb)
 returns text[]
 language sql

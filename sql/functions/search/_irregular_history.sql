@@ -1,8 +1,6 @@
 -- _irregular_history: returns the ids of up to n jobs in history. If there are fewer, they include
 -- all irregular jobs of these queues that were enqueued since a time; see _history_indexes.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A partition without the index contributes all its jobs.
 create or replace function _irregular_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]

@@ -1,7 +1,4 @@
 -- _live_state: returns the state of a live job, as in the view jobs.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _live_state(j job, clock timestamptz)
 returns text
 language sql

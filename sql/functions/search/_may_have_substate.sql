@@ -1,7 +1,5 @@
 -- _may_have_substate: returns false for a live job that cannot have a substate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  This saves the call of _substate for a job that is running, suspended, parked or new.
 --         The planner reduces the row argument to its columns.
 create or replace function _may_have_substate(j job, clock timestamptz)

@@ -1,7 +1,6 @@
 -- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order or its
 -- reverse.
 --
--- Locks:  none.
 -- Raises: 22023 for null or negative n.
 -- Notes:  With the filter key `_max_reads`, the search can pause as in _search_jobs. The last row
 --         then has only the id that the search has reached.

@@ -1,7 +1,5 @@
 -- _recent_history: returns the ids of up to n jobs of these queues that have ended since a time.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner settings are those of _search_history_index.
 create or replace function _recent_history(queue_ids bigint[], since timestamptz, n integer)
 returns bigint[]

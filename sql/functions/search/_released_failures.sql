@@ -1,7 +1,5 @@
 -- _released_failures: returns how many of a job's latest retries had an error and used no attempt.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
 --         steps do not count, because their jobs are documented as not retrying.
 create or replace function _released_failures(job_id bigint)

@@ -1,7 +1,5 @@
 -- _retry_error: returns the last error of a retrying job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The arguments are columns of job. An expired lease is not in last_error before a sweep.
 create or replace function _retry_error(job_id bigint, lease_until timestamptz, last_error text)
 returns text

@@ -1,8 +1,6 @@
 -- _running_jobs: returns the running jobs among the first n jobs of each lane of a queue that were
 -- due at due_by, and for how long they have run. That time is null if their start is unknown.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _running_jobs(
   queue_id bigint,

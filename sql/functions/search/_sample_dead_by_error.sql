@@ -1,8 +1,6 @@
 -- _sample_dead_by_error: estimates the rows of count_matching_by_error from a sample of all dead
 -- jobs and dead letters. A null queue_name means all queues.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `count` and `exact` are those of _scale_sample.
 create or replace function _sample_dead_by_error(
   queue_name text,

@@ -1,7 +1,5 @@
 -- _sample_pages: chooses about 100 pages of a table. Each stands for `stride` pages.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It divides the table into runs of `stride` pages and chooses one page of each run. Unlike
 --         TABLESAMPLE, this cannot miss a long series of similar jobs.
 --         The rows of a page have a ctid strictly between page_start and page_end. The caller reads

@@ -1,8 +1,6 @@
 -- _sample_retrying_by_error: estimates the rows of count_retrying_by_error from a sample of all
 -- live jobs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `count` and `exact` are those of _scale_sample.
 create or replace function _sample_retrying_by_error(queue_ids bigint[])
 returns table (

@@ -1,7 +1,5 @@
 -- _scale_sample: turns the number of jobs on `pages` pages of _sample_pages into a figure.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `exact` is true if the sample was the whole table, and false for an estimate. It is null
 --         if `count` is only the number of jobs that were read. Jobs that failed together share
 --         pages, so scaling one or two pages could turn 50 jobs into thousands.

@@ -1,7 +1,5 @@
 -- _scan_jobs: reads up to n live, dead and done jobs, and tests each against a filter.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It reads the jobs with the given ids, or the jobs of all queues that follow the id
 --         `after`. If both are null, it reads the jobs of the filter's queue, in no particular
 --         order. A null n sets no limit. `sources` overrides _filter_sources.

@@ -1,7 +1,5 @@
 -- _scan_substates: returns the jobs of these queues that have a substate, at a bounded cost.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index has the substate, because claims would have to update it. The scan reads the
 --         first `bound` due jobs and the first `bound` scheduled jobs of each lane. A queue that
 --         reaches this limit has one more row, with a null job_id. Two samples then find more jobs:

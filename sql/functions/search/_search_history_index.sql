@@ -1,8 +1,5 @@
 -- _search_history_index: returns fewer than n ids that include all jobs of done_job that match a
 -- filter, or null if no index narrows the search that far.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_history_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql

@@ -1,7 +1,5 @@
 -- _search_jobs: is _matching_jobs with two optional limits on the jobs that it reads.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
 --         jobs of all queues by id, and an index on payload, state or time. The steps double, so

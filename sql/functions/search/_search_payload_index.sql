@@ -1,8 +1,5 @@
 -- _search_payload_index: returns the ids of up to n jobs of one table whose payload contains a
 -- value. Returns null unless the user has created a GIN index on that table's payload.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
 returns bigint[]
 language plpgsql

@@ -1,7 +1,4 @@
 -- _search_state_index: returns the ids of up to n live jobs whose run_at fits a filter's states.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _search_state_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql

@@ -1,7 +1,5 @@
 -- _stored_by_task: counts the live and dead jobs of a queue by task, at a bounded cost.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A task can have several rows. exact is false in the rows of a range that has reached the
 --         bound.
 create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)

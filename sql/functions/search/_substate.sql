@@ -1,8 +1,6 @@
 -- _substate: returns retrying, sleeping, awaiting_signal or null for a job that passes
 -- _may_have_substate.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A release refunds its attempt, and a redrive or the ack of a parent resets the count. A
 --         job without a lease therefore has attempts only if they failed. _failed_runs adds the
 --         failures after which the job was released.

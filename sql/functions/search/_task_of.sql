@@ -1,7 +1,5 @@
 -- _task_of: returns the header `task` of a live job.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A dead letter has the name in its payload, which is read only if has_letters is true.
 create or replace function _task_of(j job, has_letters boolean)
 returns jsonb

@@ -1,7 +1,5 @@
 -- _unambiguous_pattern: returns a pattern with which a filter selects only its own error group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `longest` is the greatest length of the counted patterns that differ only in causes.
 --         A pattern without causes selects all of those groups, so that discarding its row would
 --         discard the others too. The suffix prevents that; see _scan_jobs.

@@ -1,7 +1,5 @@
 -- _without_causes: removes the causes from the error pattern of a Python exception group.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A filter with this pattern selects the jobs with any causes.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
 --         strpos spares most patterns the regular expression, which is much slower.

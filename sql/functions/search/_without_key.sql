@@ -1,7 +1,4 @@
 -- _without_key: removes a key from a filter that has not been checked, and so may be no object.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _without_key(filter jsonb, key text)
 returns jsonb
 language sql

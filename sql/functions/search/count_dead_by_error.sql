@@ -1,6 +1,5 @@
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 create or replace function count_dead_by_error(queue text default null, bound integer default 1000)
 returns table (

@@ -1,6 +1,5 @@
 -- count_dead_letters: counts each queue's jobs that are now in its dead-letter queue.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 -- Notes:  A dead-letter queue is read once, however many queues share it.
 create or replace function count_dead_letters(queue text default null, bound integer default 1000)

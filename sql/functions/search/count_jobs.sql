@@ -1,6 +1,5 @@
 -- count_jobs: counts jobs by queue and state.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
 create or replace function count_jobs(queue text default null, state text default null)
 returns setof job_count

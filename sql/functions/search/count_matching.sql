@@ -1,6 +1,5 @@
 -- count_matching: counts the jobs that match a filter.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for a negative bound.
 create or replace function count_matching(filter jsonb, bound integer default null)
 returns bigint

@@ -1,7 +1,6 @@
 -- count_matching_by_error: counts the latest dead jobs and dead letters that match a filter, by
 -- their last error.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
 --         _sample_dead_by_error. Its role cannot call a private function. With the private

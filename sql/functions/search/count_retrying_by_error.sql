@@ -1,6 +1,5 @@
 -- count_retrying_by_error: counts the retrying jobs that match a filter, by their last error.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter and _check_bound.
 -- Notes:  The private key `_sample`, alone or with `queue`, gives the dashboard the rows of
 --         _sample_retrying_by_error. Its role cannot call a private function. With the private

@@ -1,6 +1,5 @@
 -- count_substates: counts the jobs that are retrying, sleeping or awaiting a signal.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
 create or replace function count_substates(queue text default null, bound integer default 1000)
 returns setof substate_count

@@ -1,7 +1,4 @@
 -- estimate_jobs: estimates the numbers of jobs from about 100 pages of each table.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function estimate_jobs(history boolean default false)
 returns table (
   queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean

@@ -1,6 +1,5 @@
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
 --
--- Locks:  none.
 -- Raises: as _check_job_filter and _page_of_jobs; 22023 for an unknown order.
 -- Notes:  The dashboard bounds a call with the private key `_max_reads`; see _page_of_jobs.
 create or replace function find_jobs(filter jsonb, after bigint default 0, n integer default 100)

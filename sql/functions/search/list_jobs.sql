@@ -1,6 +1,5 @@
 -- list_jobs: returns a page of jobs in id order.
 --
--- Locks:  none.
 -- Raises: 22023 for null or negative n and an unknown state; JQ001 no such queue.
 create or replace function list_jobs(
   queue text default null,

@@ -1,6 +1,5 @@
 -- task_stats: returns the job counts and the recent activity of each task, at a bounded cost.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period; as _check_bound.
 create or replace function task_stats(
   queue text default null,

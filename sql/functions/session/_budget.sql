@@ -1,7 +1,5 @@
 -- _budget: returns the maintenance budget of the current call, or null if none is open.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Each task may handle `rows` rows and `bytes` bytes, over all queues. A task that has
 --         begun has its own key, with what it has left. The value is a transaction-local setting,
 --         so a step that is rolled back costs nothing.

@@ -1,7 +1,5 @@
 -- _budget_left: returns the rows and bytes that a maintenance task may still handle in this call.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No rows are left once the bytes are spent. alter_queue unparks jobs without a budget,
 --         and is limited only by the arguments that it passes.
 create or replace function _budget_left(task text, out n integer, out bytes bigint)

@@ -1,8 +1,5 @@
 -- _claim_made_progress: returns whether this session has called _record_progress for a queue since
 -- _clear_progress.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _claim_made_progress(queue_id bigint)
 returns boolean
 language sql

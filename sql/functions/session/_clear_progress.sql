@@ -1,7 +1,4 @@
 -- _clear_progress: undoes _record_progress.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _clear_progress(queue_id bigint)
 returns text
 language sql

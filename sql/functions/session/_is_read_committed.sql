@@ -1,7 +1,4 @@
 -- _is_read_committed: returns whether the transaction's isolation level is READ COMMITTED.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_read_committed()
 returns boolean
 language sql

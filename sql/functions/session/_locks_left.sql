@@ -1,8 +1,6 @@
 -- _locks_left: returns how many more group and limit locks a call that claims from several queues
 -- may take, or null in other calls.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The value is a setting, because the maintenance within the claims spends it too.
 create or replace function _locks_left()
 returns integer

@@ -1,7 +1,5 @@
 -- _now: returns the time used for all leases, run times and watermarks.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
 --         transaction's age. Tests replace this function to control time.
 create or replace function _now()

@@ -1,8 +1,6 @@
 -- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
 -- that the next claim reaches further.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  claim_delay_ms reads and clears the session setting. Do not call this for an attempt that
 --         changed nothing, because the consumer would then claim in a tight loop.
 create or replace function _record_progress(queue_id bigint)

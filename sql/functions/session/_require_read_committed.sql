@@ -1,7 +1,6 @@
 -- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
 -- operation in the error message.
 --
--- Locks:  none.
 -- Raises: 25001.
 create or replace function _require_read_committed(what text)
 returns void

@@ -1,7 +1,4 @@
 -- _set_budget: sets what _budget returns, until the transaction ends.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_budget(budget jsonb)
 returns text
 language sql

@@ -1,7 +1,4 @@
 -- _set_locks_left: sets _locks_left. Null removes the limit.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_locks_left(n integer)
 returns text
 language sql

@@ -1,7 +1,4 @@
 -- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_tree_node(place text)
 returns text
 language sql

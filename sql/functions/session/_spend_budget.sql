@@ -1,7 +1,4 @@
 -- _spend_budget: subtracts rows and bytes from what a maintenance task has left in this call.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
 returns void
 language plpgsql

@@ -1,7 +1,4 @@
 -- _spend_locks: subtracts n from _locks_left, if that is set.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _spend_locks(n integer)
 returns text
 language sql

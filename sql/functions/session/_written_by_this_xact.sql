@@ -1,8 +1,5 @@
 -- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
 -- a row written in a subtransaction.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _written_by_this_xact(xmin xid)
 returns boolean
 language sql

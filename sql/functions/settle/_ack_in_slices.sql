@@ -1,7 +1,6 @@
 -- _ack_in_slices: calls ack_many for each slice of a large batch.
 --
 -- Locks:  as _lock_batch, then as ack_many.
--- Raises: nothing.
 create or replace function _ack_in_slices(job_ids bigint[], tokens bigint[], results jsonb[])
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql

@@ -2,7 +2,6 @@
 -- outcomes of the whole batch.
 --
 -- Locks:  as ack.
--- Raises: nothing.
 -- Notes:  The first three arguments are those of ack_many, and the next two those of its DELETE.
 create or replace function _ack_remaining(
   job_ids bigint[],

@@ -1,6 +1,5 @@
 -- _backoff: returns the retry delay after a failed attempt.
 --
--- Locks:  none.
 -- Raises: nothing; the result saturates instead of overflowing.
 -- Notes:  The delay is constant (fixed), delay * attempt (linear) or delay * factor ^ (attempt - 1)
 --         (exponential). The comparison with the cap uses logarithms because power() can overflow.

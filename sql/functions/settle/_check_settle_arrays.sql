@@ -1,6 +1,5 @@
 -- _check_settle_arrays: validates the arrays of a batch to settle.
 --
--- Locks:  none.
 -- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
 -- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
 create or replace function _check_settle_arrays(

@@ -2,7 +2,6 @@
 -- their parents. results parallels ids, which ascend and include the children.
 --
 -- Locks:  as _clean_up_jobs.
--- Raises: nothing.
 create or replace function _clean_up_acks(
   items loose_end[],
   children bigint[],

@@ -2,7 +2,6 @@
 -- ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.
 --
 -- Locks:  the job rows, in id order; as _record_errors, _cancel_superseded and _dead_letter_jobs.
--- Raises: nothing.
 -- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
 create or replace function _fail_attempts(
   ids bigint[],

@@ -1,8 +1,6 @@
 -- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
 -- _sort_batch.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  width_bucket is a binary search.
 create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
 returns integer

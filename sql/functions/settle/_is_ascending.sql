@@ -1,7 +1,4 @@
 -- _is_ascending: returns whether no id is less than the one before it.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_ascending(ids bigint[])
 returns boolean
 language plpgsql

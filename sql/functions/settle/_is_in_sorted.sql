@@ -1,7 +1,4 @@
 -- _is_in_sorted: tests whether ascending ids contain job_id, by binary search.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_in_sorted(job_id bigint, ids bigint[])
 returns boolean
 language sql

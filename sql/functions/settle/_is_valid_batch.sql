@@ -1,8 +1,5 @@
 -- _is_valid_batch: returns whether job_ids and tokens are non-empty arrays that
 -- _check_settle_arrays accepts.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _is_valid_batch(job_ids bigint[], tokens bigint[])
 returns boolean
 language sql

@@ -1,7 +1,6 @@
 -- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
 -- Locks:  only the rows with a valid lease, so a stale item never waits.
--- Raises: nothing.
 create or replace function _lock_batch(job_ids bigint[], tokens bigint[])
 returns void
 language plpgsql

@@ -1,7 +1,4 @@
 -- _oversized_results: returns the jobs whose result would be stored and exceeds max_payload.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _oversized_results(ids bigint[], results jsonb[])
 returns bigint[]
 language plpgsql

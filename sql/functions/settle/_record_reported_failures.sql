@@ -2,7 +2,6 @@
 -- although its last_error is that of an expired lease.
 --
 -- Locks:  the jobs' rows of suspect. The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  A handler can fail with that text, and a failure without a text keeps the previous one.
 --         The row applies to an attempt that has ended, so it restricts no claim.
 create or replace function _record_reported_failures(job_ids bigint[])

@@ -2,7 +2,6 @@
 -- know the job's task.
 --
 -- Locks:  the attempt's row of attempt_start. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  The next claim changes the job's token, so the record no longer applies after it.
 create or replace function _record_unknown_task(job_id bigint, token bigint)
 returns void

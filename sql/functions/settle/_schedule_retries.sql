@@ -2,7 +2,6 @@
 -- returns the ids of those jobs in ascending order.
 --
 -- Locks:  as _register_job_lanes and _record_reported_failures. The caller has locked the jobs.
--- Raises: nothing.
 -- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
 create or replace function _schedule_retries(
   ids bigint[],

@@ -1,7 +1,5 @@
 -- _slice_size: returns the most items with text or jsonb arguments that one statement settles.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Subscripting an array of those types takes linear time.
 create or replace function _slice_size()
 returns integer

@@ -1,7 +1,5 @@
 -- _sort_batch: returns a batch's ids in ascending order, their input indexes and a slice size.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order, and
 --         find a row's arguments with _input_index. A join with unnest(ids, tokens) can be planned
 --         as a sequential scan. slice is null if the batch can be settled at once.

@@ -2,7 +2,6 @@
 -- exempt when it was recovered. `crash` is the row that counts that lease.
 --
 -- Locks:  that row, and the job's row of suspect. The caller has locked the job.
--- Raises: nothing.
 -- Notes:  _record_stopped_attempts and _record_suspects define that state.
 create or replace function _undo_crash(crash crash_count)
 returns void

@@ -1,6 +1,5 @@
 -- child_results: returns the outcomes of a job's children.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The outcomes are kept until the parent ends, even if the children's queues keep no
 --         history. If the parent dies, they are kept for a redrive.

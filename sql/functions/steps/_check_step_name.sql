@@ -1,6 +1,5 @@
 -- _check_step_name: rejects a null, empty or oversized name of a step, wait or signal.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_step_name(what text, name text)
 returns void

@@ -3,7 +3,6 @@
 --
 -- Locks:  the rows of the waits that can end now, and of their signals (SKIP LOCKED). The caller
 --         has locked the job's row.
--- Raises: nothing.
 -- Notes:  _end_wait cannot end a wait whose rows a sweep has locked. Such a wait counts as ending
 --         in a second, so that the job does not run again and again until the sweep commits.
 create or replace function _end_of_waits(job_id bigint, names text[])

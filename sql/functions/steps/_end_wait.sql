@@ -2,7 +2,6 @@
 -- It returns false and changes nothing if a sweep has locked one of the two rows.
 --
 -- Locks:  the rows of the wait and its signal (SKIP LOCKED). The caller has locked the job's row.
--- Raises: nothing.
 -- Notes:  A sweep can be part of a claim's long transaction. Waiting for it with the job's row
 --         locked would block the worker's heartbeats, and could deadlock.
 create or replace function _end_wait(job_id bigint, name text, signal text, outcome text)

@@ -3,7 +3,6 @@
 --
 -- Locks:  as release, _unpark_group_jobs and _yield_slot_to_children. The caller has locked the
 --         job's row.
--- Raises: nothing.
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
 --         In a group with one slot the job keeps that slot, so that the group stays in order,
 --         unless its children need it. In other groups it frees its slot, and joins the group again

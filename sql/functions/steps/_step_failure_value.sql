@@ -1,7 +1,4 @@
 -- _step_failure_value: returns what a handler learns of a step's final failure.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _step_failure_value(f step_failure)
 returns jsonb
 language sql

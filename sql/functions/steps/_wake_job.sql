@@ -2,7 +2,6 @@
 -- stays so, and is due when that ends.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: nothing.
 create or replace function _wake_job(job_id bigint)
 returns void
 language plpgsql

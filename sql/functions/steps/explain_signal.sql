@@ -1,6 +1,5 @@
 -- explain_signal: returns why a signal is too late, and the signals for which a job waits.
 --
--- Locks:  none.
 -- Raises: 22023 for a null job_id or an invalid name.
 create or replace function explain_signal(
   job_id bigint,

@@ -1,6 +1,5 @@
 -- get_step_failures: returns the steps of a job that have used some of their own attempts.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 create or replace function get_step_failures(job_id bigint)
 returns table (

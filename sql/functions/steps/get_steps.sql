@@ -1,6 +1,5 @@
 -- get_steps: returns the steps, waits and signals of a job.
 --
--- Locks:  none.
 -- Raises: 22023 if job_id is null.
 -- Notes:  The rows of a deleted job remain until a sweep, and are not returned.
 create or replace function get_steps(job_id bigint)

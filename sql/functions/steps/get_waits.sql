@@ -1,6 +1,5 @@
 -- get_waits: returns the waits of a job, with the properties that get_steps lacks.
 --
--- Locks:  none.
 -- Raises: as get_steps.
 create or replace function get_waits(job_id bigint)
 returns table (name text, outcome text, signals text[], sleep boolean, deadline timestamptz)

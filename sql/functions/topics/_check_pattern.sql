@@ -1,6 +1,5 @@
 -- _check_pattern: rejects an invalid topic pattern.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_pattern(pattern text)
 returns void

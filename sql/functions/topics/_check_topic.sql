@@ -1,6 +1,5 @@
 -- _check_topic: rejects an invalid topic.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_topic(topic text)
 returns void

@@ -1,6 +1,5 @@
 -- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
 --
--- Locks:  none.
 -- Raises: JQ004.
 -- Notes:  A router publishes on every shard. It is recognized by its application_name. This
 --         prevents a mistake, and is not an access check.

@@ -1,7 +1,5 @@
 -- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Searches the index of patterns as a trie, so the cost depends on the length of the topic
 --         rather than on the number of subscriptions. `prefix` is the start of a pattern that
 --         matches the words before `next_word`. Each step appends the word, appends * for it,

@@ -1,6 +1,5 @@
 -- test_routing: returns the subscriptions that match a topic.
 --
--- Locks:  none.
 -- Raises: 22023 for a bad topic.
 create or replace function test_routing(topic text)
 returns table (queue text, pattern text)

@@ -1,7 +1,4 @@
 -- _begin_move: makes _is_moving true until the transaction ends.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _begin_move()
 returns text
 language sql

@@ -1,6 +1,5 @@
 -- _check_import: checks that the records of an import are complete and consistent with each other.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_import()
 returns void

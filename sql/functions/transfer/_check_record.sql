@@ -1,6 +1,5 @@
 -- _check_record: validates the fields of one export record; see _record_fields.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion.
 create or replace function _check_record(type text, fields jsonb, known text[], required text[])
 returns void

@@ -1,6 +1,5 @@
 -- _check_schedule_record: validates the fields of a schedule in an export.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion; JQ005 for an unknown option.
 -- Notes:  An UPDATE of the view schedules can store any positive interval and misfire_window.
 create or replace function _check_schedule_record(fields jsonb)

@@ -1,6 +1,5 @@
 -- _check_step_record: validates the export record of a step, wait or signal.
 --
--- Locks:  none.
 -- Raises: 22023, or the error of a failed conversion.
 -- Notes:  The limits for all rows of a job are not checked, because a stored job can exceed them;
 --         see _insert_step and _forward_steps.

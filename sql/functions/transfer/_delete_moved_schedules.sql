@@ -1,7 +1,6 @@
 -- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
 --
 -- Locks:  as unschedule; the rows of schedule_declaration.
--- Raises: nothing.
 -- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
 create or replace function _delete_moved_schedules(queues text[])
 returns void

@@ -1,6 +1,5 @@
 -- _export_records: returns the records of the given queues, without the header and the end record.
 --
--- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
 --         So are those of their follow-up queues, without which follow-up jobs would be lost.

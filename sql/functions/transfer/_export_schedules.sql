@@ -1,7 +1,5 @@
 -- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
 --         next tick.
 create or replace function _export_schedules(queues text[])

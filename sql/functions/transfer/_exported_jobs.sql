@@ -1,7 +1,5 @@
 -- _exported_jobs: returns the live, dead and unexpired done jobs of the given queues.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  outcome is null unless the job is done. The export finds the side rows of a queue through
 --         these ids, because those tables have no index by queue.
 create or replace function _exported_jobs(queue_ids bigint[], clock timestamptz)

@@ -1,7 +1,5 @@
 -- _exported_schedules: returns the schedules of the given queues, with their options.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A schedule survives the drop of its queue, so the queue need not be current.
 create or replace function _exported_schedules(queue_ids bigint[])
 returns table (stored schedule, options jsonb)

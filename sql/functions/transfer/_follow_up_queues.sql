@@ -1,8 +1,5 @@
 -- _follow_up_queues: returns the ids of the queues that the on_failure of an exported job, dead
 -- letter or schedule names.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _follow_up_queues(queue_ids bigint[], clock timestamptz)
 returns bigint[]
 language plpgsql

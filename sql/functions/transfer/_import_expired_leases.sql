@@ -1,7 +1,6 @@
 -- _import_expired_leases: gives the imported expired leases the time at which they ended.
 --
 -- Locks:  none. The import has inserted the rows that it changes.
--- Raises: nothing.
 -- Notes:  The export has that time in the job's last error record. This function deletes the entry,
 --         because the sweep that recovers the lease adds it. Without such a record, the lease ends
 --         at the import. The export does not have the start of the attempt.

@@ -1,7 +1,4 @@
 -- _import_lines_read: returns how many lines of an unfinished import this transaction has read.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _import_lines_read()
 returns bigint
 language sql

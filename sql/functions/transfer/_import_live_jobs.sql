@@ -1,7 +1,6 @@
 -- _import_live_jobs: inserts the live jobs of an import. Returns the number of leases it released.
 --
 -- Locks:  the import lock of each existing queue, shared; as _register_producer.
--- Raises: nothing.
 -- Notes:  No job may lie below a watermark. Those of a new queue start at its created_at, so its
 --         jobs keep their run times. In an existing queue, earlier run times move to just after
 --         the registration, a microsecond apart. Such a job keeps its group position, as in

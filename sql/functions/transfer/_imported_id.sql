@@ -1,7 +1,4 @@
 -- _imported_id: returns the id that the running import has assigned to an id of the export.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _imported_id(old_id bigint, kind text default 'job')
 returns bigint
 language sql

@@ -1,7 +1,4 @@
 -- _imported_job: converts the record of a live job to a row of job, with the ids of this database.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _imported_job(fields jsonb, queue_id bigint)
 returns job
 language plpgsql

@@ -1,7 +1,5 @@
 -- _is_moving: returns whether the transaction is part of a move between shards.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  _check_move writes the setting. It is no option of export_jobs, because the previous
 --         package may run the move.
 create or replace function _is_moving()

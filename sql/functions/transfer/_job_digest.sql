@@ -1,7 +1,5 @@
 -- _job_digest: returns a hash by which a move recognizes a job that it has copied.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id is not enough, because a replacement keeps it. Only a job with a dedup key can be
 --         replaced, and a debounce keeps enqueued_at too. A job keeps its hash when it dies.
 --         The router stores these hashes until a move has ended, so later releases must compute the

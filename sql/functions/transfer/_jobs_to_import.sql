@@ -1,7 +1,5 @@
 -- _jobs_to_import: returns the key in imported_job of each job of the running import.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The id is not enough, because another database uses the same ids. The digest covers no
 --         state, so it is the same in a later export. It is stored, so later releases must compute
 --         the same values.

@@ -1,7 +1,4 @@
 -- _json_field: returns an object with one field, or an empty object if the value is SQL null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _json_field(name text, value jsonb)
 returns jsonb
 language sql

@@ -1,7 +1,6 @@
 -- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
 --
 -- Locks:  the rows of schedule, dead_job and job.
--- Raises: nothing.
 -- Notes:  A tick that fired after this call would be missing from the copy.
 --         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])

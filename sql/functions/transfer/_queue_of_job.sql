@@ -1,7 +1,4 @@
 -- _queue_of_job: returns the queue id of a live or dead job, or null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _queue_of_job(job_id bigint)
 returns bigint
 language sql

@@ -1,6 +1,5 @@
 -- _queues_to_export: returns the ids of the named queues and of those with their dead letters.
 --
--- Locks:  none.
 -- Raises: as _find_queue; JQ004 if a dead-letter queue that is not named also has other jobs.
 -- Notes:  An export has whole queues. The letters of other queues would be in the export of each of
 --         them, and so be imported twice.

@@ -1,6 +1,5 @@
 -- _record_fields: returns the known and the required fields of a type of export record.
 --
--- Locks:  none.
 -- Raises: 22023 for an unknown type.
 -- Notes:  The fields are the columns of a table, so that a new column cannot be lost in an export.
 create or replace function _record_fields(type text, out known text[], out required text[])

@@ -1,7 +1,6 @@
 -- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
 --
 -- Locks:  the rows of moved_jobs. The caller has called _lock_queue_table.
--- Raises: nothing.
 create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
 returns void
 language plpgsql

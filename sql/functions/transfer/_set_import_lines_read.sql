@@ -1,7 +1,4 @@
 -- _set_import_lines_read: sets the result of _import_lines_read.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _set_import_lines_read(n bigint)
 returns text
 language sql

@@ -1,8 +1,6 @@
 -- _skip_stored_jobs: removes from an import the jobs that their queue still has or that an earlier
 -- import has added, and returns their number.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported

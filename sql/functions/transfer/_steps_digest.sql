@@ -1,8 +1,6 @@
 -- _steps_digest: returns a hash of a job's steps, failures, waits, signals and own retries, or 0
 -- without any.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Values are left out, because they never change. As with _job_digest, later releases must
 --         compute the same hashes.
 create or replace function _steps_digest(job_id bigint)

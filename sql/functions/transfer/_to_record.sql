@@ -1,7 +1,5 @@
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  Callers add JSON columns with _json_field, which preserves the JSON nulls in them.
 create or replace function _to_record(type text, queue text, columns jsonb)
 returns jsonb

@@ -1,8 +1,5 @@
 -- _with_letter_queues: returns the given queues and, recursively, every dead-letter queue that they
 -- have had.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _with_letter_queues(queue_ids bigint[])
 returns bigint[]
 language plpgsql

@@ -1,6 +1,5 @@
 -- export_jobs: returns queues and their jobs as JSON Lines.
 --
--- Locks:  none.
 -- Raises: as _queues_to_export, _check_options and _export_records.
 -- Notes:  Stable, so all its statements use the snapshot of the call.
 create or replace function export_jobs(queues text[] default null, options jsonb default '{}')

@@ -1,7 +1,4 @@
 -- job_moved_to: returns the shard to which a job has moved.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function job_moved_to(job_id bigint)
 returns integer
 language plpgsql

@@ -1,7 +1,4 @@
 -- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _array_bounds(items anyarray)
 returns text
 language plpgsql

@@ -1,8 +1,5 @@
 -- _array_select: returns the elements at the given indexes, in that order. If either argument is
 -- null, it returns elements unchanged.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _array_select(elements anyarray, indexes bigint[])
 returns anyarray
 language plpgsql

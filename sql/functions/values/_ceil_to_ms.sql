@@ -1,7 +1,4 @@
 -- _ceil_to_ms: rounds seconds up to a whole number of milliseconds.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _ceil_to_ms(seconds double precision)
 returns double precision
 language sql

@@ -1,7 +1,4 @@
 -- _doublings: returns how many of the numbers 1, 2, 4 and so on are below a bound.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _doublings(bound double precision)
 returns double precision
 language sql

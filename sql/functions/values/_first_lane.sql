@@ -1,7 +1,4 @@
 -- _first_lane: returns the lowest possible lane id of a queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _first_lane(queue_id bigint)
 returns bigint
 language sql

@@ -1,6 +1,5 @@
 -- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
--- Locks:  none.
 -- Raises: nothing; the duration has passed _check_duration.
 create or replace function _fixed_interval_or_inf(duration interval)
 returns interval

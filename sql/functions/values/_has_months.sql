@@ -1,7 +1,4 @@
 -- _has_months: returns whether an interval has months or years.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _has_months(period interval)
 returns boolean
 language sql

@@ -1,8 +1,6 @@
 -- _id_as_number: converts a job id that is a JSON string of digits to a JSON number, and returns
 -- any other JSON value unchanged.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The drivers of JavaScript return a bigint as a string. The caller checks the range.
 create or replace function _id_as_number(value jsonb)
 returns jsonb

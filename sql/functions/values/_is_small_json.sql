@@ -1,8 +1,6 @@
 -- _is_small_json: returns true only if a stored JSON value can become part of another without
 -- exceeding the size of jsonb or the stack. It returns null for null.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No compression method shrinks a value more than 256 times. The number of opening brackets
 --         is an upper bound of the depth.
 create or replace function _is_small_json(value jsonb)

@@ -1,7 +1,5 @@
 -- _json_bytes: returns the approximate size of a stored JSON value, before compression.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The empty path decompresses the value without writing it as text.
 create or replace function _json_bytes(value jsonb)
 returns integer

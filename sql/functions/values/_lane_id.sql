@@ -1,7 +1,4 @@
 -- _lane_id: returns the id of the lane for a queue and a priority.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lane_id(queue_id bigint, priority integer default 0)
 returns bigint
 language sql

@@ -1,7 +1,4 @@
 -- _last_lane: returns the highest possible lane id of a queue.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _last_lane(queue_id bigint)
 returns bigint
 language sql

@@ -1,7 +1,5 @@
 -- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  No name contains %, ! or ~.
 create or replace function _like_pattern(pattern text)
 returns text

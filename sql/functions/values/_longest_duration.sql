@@ -1,8 +1,5 @@
 -- _longest_duration: returns the longest valid duration. As keep_dead it means forever, because
 -- intervals are finite before PostgreSQL 17.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _longest_duration()
 returns interval
 language sql

@@ -1,8 +1,5 @@
 -- _lowest_sufficient: returns the lowest value of one retry setting at which the delays add up to
 -- `needed` seconds, or `high` if there is none. The caller passes null for that setting.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _lowest_sufficient(
   needed double precision,
   backoff text,

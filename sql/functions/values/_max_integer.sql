@@ -1,7 +1,4 @@
 -- _max_integer: returns the largest value of the type integer.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_integer()
 returns integer
 language sql

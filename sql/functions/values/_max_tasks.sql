@@ -1,7 +1,4 @@
 -- _max_tasks: returns how many task names of a queue have figures of their own.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _max_tasks()
 returns integer
 language sql

@@ -1,7 +1,4 @@
 -- _payload_bytes: returns the approximate size of a job's payload and headers, before compression.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _payload_bytes(payload jsonb, headers jsonb)
 returns integer
 language sql

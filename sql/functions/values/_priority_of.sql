@@ -1,7 +1,4 @@
 -- _priority_of: returns the priority of a lane.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _priority_of(lane_id bigint)
 returns integer
 language sql

@@ -1,7 +1,5 @@
 -- _queue_of: returns the id of the queue that a lane belongs to.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The expression must match the first column of the indexes job_line and job_place.
 create or replace function _queue_of(lane_id bigint)
 returns bigint

@@ -1,7 +1,4 @@
 -- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _seconds(seconds double precision)
 returns interval
 language sql

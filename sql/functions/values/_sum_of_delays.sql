@@ -1,7 +1,4 @@
 -- _sum_of_delays: returns the sum in seconds of the first delays of _backoff, without jitter.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _sum_of_delays(
   backoff text,
   retries double precision,

@@ -1,7 +1,4 @@
 -- _tracked_task: returns the task name in a JSON value, or '' if it is no name or is too long.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _tracked_task(name jsonb)
 returns text
 language sql

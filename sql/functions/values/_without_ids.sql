@@ -1,7 +1,4 @@
 -- _without_ids: returns the ids that are not in `removed`, in ascending order, or null if none is.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _without_ids(ids bigint[], removed bigint[])
 returns bigint[]
 language sql

@@ -1,7 +1,4 @@
 -- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
---
--- Locks:  none.
--- Raises: nothing.
 create or replace function _without_keys(value jsonb, keys text[])
 returns jsonb
 language sql

@@ -1,7 +1,5 @@
 -- unlimited: returns the value that stands for no limit.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The value leaves room for additions in an integer.
 create or replace function unlimited()
 returns integer

@@ -1,7 +1,5 @@
 -- _backlog: counts a queue's ready jobs, up to `bound` per lane, and returns the age of the oldest.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  The figures are those of queue_stats, without the cost of its other counts. It skips at
 --         most 1,000 jobs of paused or exhausted groups in each lane.
 create or replace function _backlog(

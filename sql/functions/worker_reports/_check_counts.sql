@@ -1,6 +1,5 @@
 -- _check_counts: validates `counts` of report_worker.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_counts(counts jsonb)
 returns void

@@ -1,6 +1,5 @@
 -- _check_task_counts: validates the option task_counts of report_worker.
 --
--- Locks:  none.
 -- Raises: 22023.
 create or replace function _check_task_counts(task_counts jsonb)
 returns void

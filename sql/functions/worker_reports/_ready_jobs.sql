@@ -1,7 +1,5 @@
 -- _ready_jobs: returns when the first n ready jobs of each lane of a queue became ready.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  It ignores the pauses and rates of groups; see _backlog.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _ready_jobs(queue_id bigint, n integer, clock timestamptz)

@@ -1,7 +1,5 @@
 -- _serves_queue: returns whether any of the names and patterns matches a queue name.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  A pattern does not match the dead-letter queue of another queue that it matches, because
 --         the handler that failed would consume its own dead letters.
 create or replace function _serves_queue(queues text[], queue text)

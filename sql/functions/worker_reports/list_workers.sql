@@ -1,6 +1,5 @@
 -- list_workers: returns all workers, or those that serve a queue.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue.
 create or replace function list_workers(queue text default null)
 returns setof workers

@@ -1,6 +1,5 @@
 -- queue_series: returns the time series of one queue or of all queues, without gaps.
 --
--- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period or step.
 create or replace function queue_series(
   queue text default null,

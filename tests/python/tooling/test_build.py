@@ -164,7 +164,7 @@ INVALID_SOURCES: dict[str, tuple[Callable[[Tree], object], str]] = {
     ),
     "folder": (
         lambda tree: tree.add("odd/x.sql", "select 1;"),
-        "sql/odd/x.sql: not in one of types, tables, functions, views",
+        "sql/odd/x.sql: not in one of types, tables, generated, functions, views",
     ),
     "order": (
         lambda tree: tree.add("tables/late.sql", "create table late ();"),

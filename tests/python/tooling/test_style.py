@@ -1,8 +1,8 @@
 """The sources under sql/ follow one format and the layer order of the manifest.
 
-A function's file has a header (`-- name: one sentence.`, then Locks, Raises and optionally Notes),
-the function with all attributes before the body, and its comment. A file defines one function, and
-optionally private helpers for it.
+A function's file has a header (`-- name: one sentence.`, then Locks, Raises and Notes if they
+apply), the function with all attributes before the body, and its comment. A file defines one
+function, and optionally private helpers for it.
 """
 
 from __future__ import annotations
@@ -106,9 +106,13 @@ def header_problems(text: str, name: str) -> Iterator[str]:
 def function_problems(text: str, name: str) -> Iterator[str]:
     """Faults of a function's file."""
     yield from header_problems(text, name)
-    marks = [line.split()[0] for line in header(text) if re.match(r"(Locks|Raises|Notes):", line)]
-    if marks not in (["Locks:", "Raises:"], ["Locks:", "Raises:", "Notes:"]):
-        yield f"header has {' '.join(marks) or 'no marks'} instead of Locks:, Raises: (and Notes:)"
+    lines = header(text)
+    marks = [line.split()[0] for line in lines if re.match(r"(Locks|Raises|Notes)\b", line)]
+    if marks != [mark for mark in ("Locks:", "Raises:", "Notes:") if mark in marks]:
+        yield f"header has {' '.join(marks)} instead of Locks:, Raises:, Notes: in this order"
+    for line in lines:
+        if re.fullmatch(r"Locks: +none\.|Raises: nothing\.", line):
+            yield f"omit the empty field '{line}'"
     names = defined(text, "function")
     if name not in names or any(other != name and not other.startswith("_") for other in names):
         yield f"defines {', '.join(names) or 'no function'}"
@@ -162,9 +166,7 @@ def assert_no_problems(paths, find):
 
 
 def test_layout():
-    # These generated lists have each signature on one line, however long it is.
-    functions = [path for path in FUNCTIONS if path.stem not in ("_early_objects", "_own_objects")]
-    assert_no_problems([*functions, *TABLES, *TYPES, *VIEWS], lambda text, _: layout_problems(text))
+    assert_no_problems([*FUNCTIONS, *TABLES, *TYPES, *VIEWS], lambda text, _: layout_problems(text))
 
 
 def test_functions():
@@ -221,8 +223,8 @@ def test_session_settings_are_listed_and_reached_through_named_functions():
 GOOD = """\
 -- greet: says good day.
 --
--- Locks:  none.
--- Raises: nothing.
+-- Locks:  the row of the person.
+-- Raises: 22023 for a null name.
 create or replace function greet(name text)
 returns text
 language plpgsql
@@ -277,8 +279,10 @@ def test_bad_layout_is_caught(old: str, new: str, message: str) -> None:
     [
         ("-- greet: says good day.", "-- Says good day.", "header does not begin"),
         ("-- greet: says good day.", "-- greet: says", "no sentence"),
-        ("-- Locks:  none.\n", "", "Raises: instead of"),
-        ("-- Raises: nothing.", "-- Raises nothing.", "Locks: instead of"),
+        ("-- Locks: ", "-- Notes: ", "Notes: Raises: instead of"),
+        ("-- Raises:", "-- Raises", "Locks: Raises instead of"),
+        ("the row of the person.", "none.", "omit the empty field"),
+        ("22023 for a null name.", "nothing.", "omit the empty field"),
         ("function greet(", "function meet(", "defines meet"),
         ("comment on", "create function other() as $$ $$;\ncomment on", "defines greet, other"),
         ("comment on function greet", "comment on function great", "no comment on function greet"),

@@ -1,7 +1,5 @@
 -- _early_objects: returns the part of _own_objects that the releases up to 0008 install.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it.
 create or replace function _early_objects()
 returns table (kind text, name text)

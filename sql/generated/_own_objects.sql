@@ -1,8 +1,6 @@
 -- _own_objects: returns the signature of each function, and the name of each table, view, sequence
 -- and type, that this release or an earlier one installs.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
 --         prints it, without quotes. A migration can leave objects of earlier releases in place.
 --         The names of the releases up to 0008 are in _early_objects.sql.

@@ -1,7 +1,5 @@
 -- _expected_indexes: returns the indexes and primary keys that the release declares.
 --
--- Locks:  none.
--- Raises: nothing.
 -- Notes:  `make sql` generates this file from sql/tables. Do not edit it. The primary key of a
 --         partitioned table stands for one key on each of its partitions.
 create or replace function _expected_indexes()
