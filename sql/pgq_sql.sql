@@ -331,15 +331,18 @@ set local pgq_install.added_functions = '{
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_died_of_expiry(bigint)", "_doublings(double precision)",
 "_drop_legacy_tables()", "_drop_queue(queue,boolean)",
-"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
-"_early_objects()", "_end_of_waits(bigint,text[])", "_end_wait(bigint,text,text,text)",
-"_ended_by_lease(text)", "_ended_transactions()", "_enqueue_each(queue,job_request[],text[])",
-"_enqueue_tick(schedule,timestamp with time zone)", "_epoch_lock_key()", "_error_group(text)",
-"_error_message(text)", "_error_pattern(text)", "_evaluate_dependencies(bigint[],bigint)",
-"_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
-"_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
-"_expected_indexes()", "_expire_in_batches(integer,integer)",
-"_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
+"_due_before_wait(bigint,timestamp with time zone)",
+"_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)",
+"_duration_option(jsonb,text,boolean)", "_early_objects()",
+"_end_leases(bigint[],interval[],text[],boolean,boolean)", "_end_of_waits(bigint,text[])",
+"_end_wait(bigint,text,text,text)", "_ended_by_lease(text)", "_ended_transactions()",
+"_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
+"_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
+"_evaluate_dependencies(bigint[],bigint)", "_evaluate_next_in_groups(queue,text[],bigint)",
+"_evaluate_next_in_lanes(bigint,integer,bigint)", "_excess_privileges()",
+"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
+"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
+"_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
 "_expires_for(bigint,bigint)", "_expiry_checked_at(bigint,timestamp with time zone)",
@@ -376,7 +379,7 @@ set local pgq_install.added_functions = '{
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
-"_group_may_start(queue,text,timestamp with time zone,bigint)",
+"_group_may_start(queue,text,timestamp with time zone,bigint)", "_group_position(job)",
 "_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_stall(queue,timestamp with time zone)",
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
@@ -393,13 +396,14 @@ set local pgq_install.added_functions = '{
 "_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
 "_held_groups(queue,timestamp with time zone)", "_history_findings()", "_history_indexes()",
 "_history_row(job,text,jsonb,timestamp with time zone)", "_hold_group(queue,text,integer)",
-"_holder_lookahead()", "_id_as_number(jsonb)", "_idle_capacity(jsonb,text[])",
-"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
-"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
-"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
-"_import_pause_note()", "_import_queues()", "_import_schedule_records()",
-"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
-"_index_findings()", "_index_repair(text,text,text,text)", "_index_unused_history()",
+"_holder_lookahead()", "_holders_in_group(bigint,text,timestamp with time zone)",
+"_id_as_number(jsonb)", "_idle_capacity(jsonb,text[])", "_idle_lock_key(bigint)",
+"_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
+"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
+"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
+"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
+"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
+"_index_repair(text,text,text,text)", "_index_unused_history()",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -428,7 +432,7 @@ set local pgq_install.added_functions = '{
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
 "_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
-"_job_bytes(bigint)",
+"_job_backoff(job,queue,integer)", "_job_bytes(bigint)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -440,8 +444,8 @@ set local pgq_install.added_functions = '{
 "_keeps_position(job,job_request,timestamp with time zone)",
 "_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
 "_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
-"_known_options()", "_lane_has_side_rows(lane)", "_lane_id(bigint,integer)",
-"_lane_lock_key(bigint)", "_lane_sample_size()",
+"_known_options()", "_lane_has_side_rows(lane)", "_lane_heads(bigint,timestamp with time zone)",
+"_lane_id(bigint,integer)", "_lane_lock_key(bigint)", "_lane_sample_size()",
 "_lane_sweep_is_due(mark,timestamp with time zone)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
@@ -541,8 +545,8 @@ set local pgq_install.added_functions = '{
 "_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
 "_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
 "_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unknown_task(bigint,bigint)",
-"_recover_late_jobs(bigint,integer)", "_recovery_cursor_id(bigint)",
-"_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
+"_recover_late_jobs(bigint,integer)", "_recover_leases(bigint[],bigint[],text[],bigint[])",
+"_recovery_cursor_id(bigint)", "_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
@@ -554,12 +558,12 @@ set local pgq_install.added_functions = '{
 "_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
 "_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
 "_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
-"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_parents(job[])",
-"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
-"_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
-"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
-"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
-"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])",
+"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
+"_require_group_key(text)", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
+"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
+"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
+"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
@@ -603,6 +607,7 @@ set local pgq_install.added_functions = '{
 "_setting_hint(text)", "_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_crashes(bigint[],bigint[],text[],interval[])",
+"_settle_failures(bigint[],bigint[],text[],interval[],boolean)",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_sharing_declaration()", "_side_rows_are_swept(timestamp with time zone)",
 "_side_rows_flag(jsonb)", "_skip_stored_jobs()", "_skipping_schedules(timestamp with time zone)",
@@ -657,10 +662,12 @@ set local pgq_install.added_functions = '{
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
 "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
-"_waiting_groups(bigint,timestamp with time zone)", "_waits_for_job(bigint,bigint)",
-"_waits_without_deadline(bigint,timestamp with time zone)", "_wake_groups(queue,text)",
-"_wake_job(bigint)", "_wake_postponed_jobs(bigint,text,timestamp with time zone)",
-"_wal_timeline()", "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
+"_waiting_groups(bigint,timestamp with time zone)",
+"_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
+"_waits_for_job(bigint,bigint)", "_waits_without_deadline(bigint,timestamp with time zone)",
+"_wake_groups(queue,text)", "_wake_job(bigint)",
+"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
+"_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
 "_warn_of_follow_up_queue(text,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
 "_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
@@ -4677,7 +4684,9 @@ begin
     '_delete_expired_history(regclass,date,integer)',
     '_died_of_expiry(bigint)',
     '_drop_queue(queue,boolean)',
+    '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
     '_early_objects()',
+    '_end_leases(bigint[],interval[],text[],boolean,boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
     '_evaluate_dependencies(bigint[],bigint)',
@@ -4689,6 +4698,7 @@ begin
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
+    '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
     '_has_failed(job)',
     '_has_months(interval)',
@@ -4698,6 +4708,7 @@ begin
     '_held_groups(queue,timestamp with time zone)',
     '_history_indexes()',
     '_history_partitions()',
+    '_holders_in_group(bigint,text,timestamp with time zone)',
     '_idle_capacity(jsonb,text[])',
     '_import_pause_note()',
     '_import_schedule_records()',
@@ -4713,11 +4724,13 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
+    '_job_backoff(job,queue,integer)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
+    '_lane_heads(bigint,timestamp with time zone)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
@@ -4760,8 +4773,10 @@ begin
     '_recent_history(bigint[],timestamp with time zone,integer)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
+    '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
     '_release_advice_lock()',
+    '_requeue_late_jobs(bigint,bigint[])',
     '_reserve_writes(integer)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
@@ -4789,6 +4804,7 @@ begin
     '_set_advice_state(jsonb)',
     '_set_write_limit(bigint)',
     '_settle_crashes(bigint[],bigint[],text[],interval[])',
+    '_settle_failures(bigint[],bigint[],text[],interval[],boolean)',
     '_slowly_failing_jobs(timestamp with time zone)',
     '_starts_with_blocked_groups(queue)',
     '_starts_with_expired_job(bigint,timestamp with time zone)',
@@ -4803,6 +4819,7 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
+    '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
@@ -6595,6 +6612,18 @@ $$;
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
 
+-- _group_position: returns the time that orders a job within its group. The id breaks ties.
+--
+-- Notes:  A job keeps its position when it is parked, unparked, retried or released. Those change
+--         run_at, and save the position in resume_at. The index job_line has the same expression.
+create or replace function _group_position(j job)
+returns timestamptz
+language sql
+immutable
+return coalesce(j.resume_at, j.run_at);
+
+comment on function _group_position is 'Private: returns the time that orders a job within its group. The id breaks ties.';
+
 -- _has_started: returns whether a job has been claimed since it joined its queue and group.
 --
 -- Notes:  The low 20 bits of a token count those claims; see _set_started.
@@ -7286,7 +7315,7 @@ begin
         stored.worker := null;
       end if;
       if stored.turn is not null and stored.run_at < earliest then
-        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.resume_at := _group_position(stored);
         stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
           else stored.turn end;
         stored.awaited := true;
@@ -7697,7 +7726,7 @@ returns timestamptz
 language sql
 stable
 return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
-  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
+  then _own_run_at(j) else _group_position(j) end;
 
 comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
 
@@ -10262,12 +10291,7 @@ begin
         or j.expires_at <= clock
         -- The job at the head has ended. A single consumer has nothing running when it claims.
         or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
+      from _due_in_lane(l.id, m.head, m.head_id, clock) j
       limit 1
     ) first_job on true
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
@@ -10456,6 +10480,52 @@ return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
 
 comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
 
+-- _due_in_lane: returns the due jobs of a lane in claim order, including those that are running.
+--
+-- Notes:  The scan starts at the position (since, since_id), or at the lane's start if that is
+--         null. Starting at a watermark skips the index entries of finished jobs.
+--         A job is `ready` if it has no lease and has not expired. It may still have to wait for
+--         its group, or for its prerequisites if it is `unevaluated`.
+--         The planner inlines this function, so the caller's settings apply.
+--         Its conditions and LIMIT reach the index scan, and unused columns are not computed.
+--         FOR UPDATE does not, so _run_claim and _unclaim write the scan out.
+create or replace function _due_in_lane(
+  lane bigint,
+  since timestamptz,
+  since_id bigint,
+  clock timestamptz
+)
+returns table (
+  ctid tid,
+  id bigint,
+  run_at timestamptz,
+  token bigint,
+  lease_until timestamptz,
+  expires_at timestamptz,
+  attempt integer,
+  group_key text,
+  turn smallint,
+  bytes integer,
+  ready boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, j.run_at, j.token, j.lease_until, j.expires_at, j.attempt, j.group_key,
+    j.turn, _payload_bytes(j.payload, j.headers),
+    j.lease_until is null and (j.expires_at is null or j.expires_at > clock),
+    j.turn is not null and _needs_evaluation(j.linked, j.children)
+  from job j
+  where j.lane_id = lane
+    and j.lane_id > 0  -- The predicate of the index job_claim.
+    and (j.run_at, j.id) >= (coalesce(since, '-infinity'), coalesce(since_id, 0))
+    and j.run_at <= clock
+  order by j.run_at, j.id
+$$;
+
+comment on function _due_in_lane is 'Private: returns the due jobs of a lane in claim order, including those that are running.';
+
 -- _first_jobs: returns the first n jobs of a lane in a range of run_at, in claim order.
 --
 -- Notes:  The planner inlines this function, so the caller's settings apply.
@@ -10511,6 +10581,27 @@ as $$
 $$;
 
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
+
+-- _watermark: returns the current watermark of a lane, or no row if it has none.
+--
+-- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
+--         relies on the pinned search_path of the calling function.
+--         After the clock is set back, new jobs can lie below the watermark. Callers guard against
+--         that in their join condition:
+--         * Readers of ready jobs require `head <= clock`. Ignoring a valid watermark costs them
+--           only one longer scan.
+--         * Writers of watermarks and _queue_tail allow one more second, because a concurrent
+--           session may have read the clock later, and starting over is expensive.
+--         * Callers that only schedule maintenance or report on it need no guard.
+create or replace function _watermark(lane_id bigint)
+returns setof mark
+language sql
+stable
+as $$
+  select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
+$$;
+
+comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
 
 -- _lane_sweep_is_due: returns whether a claim should sweep the lane with this watermark.
 create or replace function _lane_sweep_is_due(watermark mark, clock timestamptz)
@@ -10704,27 +10795,6 @@ end
 $$;
 
 comment on function _producer_horizon is 'Private: returns the time before which no producer of a lane can still commit a job. Time buckets before `since` are ignored.';
-
--- _watermark: returns the current watermark of a lane, or no row if it has none.
---
--- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
---         relies on the pinned search_path of the calling function.
---         After the clock is set back, new jobs can lie below the watermark. Callers guard against
---         that in their join condition:
---         * Readers of ready jobs require `head <= clock`. Ignoring a valid watermark costs them
---           only one longer scan.
---         * Writers of watermarks and _queue_tail allow one more second, because a concurrent
---           session may have read the clock later, and starting over is expensive.
---         * Callers that only schedule maintenance or report on it need no guard.
-create or replace function _watermark(lane_id bigint)
-returns setof mark
-language sql
-stable
-as $$
-  select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
-$$;
-
-comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
 
 -- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
 create or replace function _queue_tail(queue_id bigint, clock timestamptz)
@@ -10934,21 +11004,13 @@ as $$
 begin
   return exists (
     select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) l
     cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.expires_at from _due_in_lane(l.id, l.head, l.head_id, clock) j
+      where j.lease_until is null
       limit 1
     ) first_job
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and first_job.expires_at <= clock);
+    where first_job.expires_at <= clock);
 end
 $$;
 
@@ -11016,6 +11078,27 @@ stable
 return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
 
 comment on function _bucket_lock_key is 'Private: returns the advisory lock key for the producers of a lane in one time bucket.';
+
+-- _lane_heads: returns the lanes of a queue in claim order, each with its watermarks. Each priority
+-- has a lane, and the highest comes first.
+--
+-- Notes:  The watermarks are null if the lane has none, or if the clock was set back before its
+--         head. The planner inlines this function, so the caller's settings apply.
+create or replace function _lane_heads(queue_id bigint, clock timestamptz)
+returns table (id bigint, head timestamptz, head_id bigint, tail timestamptz)
+language sql
+stable
+as $$
+  select l.id, m.head, m.head_id, m.tail
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+    order by i.id desc
+  ) l
+  left join _watermark(l.id) m on m.head <= clock
+$$;
+
+comment on function _lane_heads is 'Private: returns the lanes of a queue in claim order, each with its watermarks. Each priority has a lane, and the highest comes first.';
 
 -- _queue_lanes: returns the lanes of a queue, each with the position from which to read its jobs.
 --
@@ -12360,36 +12443,23 @@ begin
     -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
-    from (select distinct l.id from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(target.id, clock) l
     cross join lateral (
-      select lane.id as lane_id, j.run_at, j.group_key, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select * from _due_in_lane(l.id, l.head, l.head_id, clock) j where j.lease_until is null
       limit n
     ) r
     -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
-    order by max(r.lane_id) desc, min(r.run_at)
+    order by max(l.id) desc, min(r.run_at)
   ) g
   -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
     -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = g.key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, g.key, tail) h
+      where g.needs_slot or h.lease_until is not null or h.run_at > clock
       offset 0)
     -- A dead job can block a group that has no holder.
     or exists (
@@ -12397,12 +12467,7 @@ begin
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
     -- A parked job stops the later jobs of its group, even if a slot is free.
-    or g.needs_slot and exists (
-      select from job w
-      where _queue_of(w.lane_id) = target.id
-        and w.group_key = g.key
-        and w.turn = _turn_parked_group()
-      offset 0)
+    or g.needs_slot and (select * from _has_parked_jobs(target.id, g.key))
   limit _max_groups_per_scan();
 end
 $$;
@@ -12430,16 +12495,12 @@ begin
   return exists (
     select
     from (
-      select j.id, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
-        and j.group_key = holder.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at > clock
+      select * from _holders_in_group(_queue_of(holder.lane_id), holder.group_key, clock) j
+      where j.run_at > clock
       order by j.run_at
       limit _holder_lookahead()
     ) h
-    where (h.due, h.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)
+    where (h.group_position, h.id) < (_group_position(holder), holder.id)
   ) or exists (
     select from dead_job d
     where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks
@@ -12561,9 +12622,9 @@ begin
     select x.id
     from (
       select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as idx,
+        row_number() over (order by _group_position(j), j.id) as idx,
         count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as running_from_here
+          over (order by _group_position(j) desc, j.id desc) as running_from_here
       from job j
       where j.id = any (holders)
     ) x
@@ -12597,38 +12658,29 @@ as $$
 declare
   first record;
 begin
-  select l.id, l.xmax into first
-  from (
-    (
-      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at between tail and clock
-        and j.lease_until is null
-      order by j.run_at
-      limit _holder_lookahead()
-    )
-    union all
-    select x.id, x.xmax, false, x.due
-    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')) state (turn, since)
-    cross join lateral (
-      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and (j.run_at <= clock or j.turn = _turn_parked_group())
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1
-    ) x
-  ) l
-  order by l.holds_slot desc, l.due, l.id
-  limit 1;
+  select j.id, j.xmax into first
+  from job j
+  where j.ctid = (
+    select l.ctid
+    from (
+      (
+        select h.ctid, h.id, true as holds_slot, h.group_position
+        from _holders_in_group(queue_id, key, tail) h
+        where h.run_at <= clock and h.lease_until is null
+        order by h.run_at
+        limit _holder_lookahead()
+      )
+      union all
+      select x.ctid, x.id, false, x.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
+      cross join lateral (
+        select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+        where w.run_at <= clock or state.turn = _turn_parked_group()
+        limit 1
+      ) x
+    ) l
+    order by l.holds_slot desc, l.group_position, l.id
+    limit 1);
   -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;
@@ -12674,38 +12726,26 @@ begin
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock);
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock));
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
   with first_unparked as (
-    select coalesce(j.resume_at, j.run_at) as due, j.id
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at), j.id
+    select w.group_position, w.id
+    from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
+    where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select coalesce(p.resume_at, p.run_at) as due, p.id
-    from job p
-    where _queue_of(p.lane_id) = target.id
-      and p.group_key = _free_slots.group_key
-      and p.turn = _turn_parked_group()
-      and (p.expires_at is null or p.expires_at > clock)
-    order by coalesce(p.resume_at, p.run_at), p.id
+    select w.group_position, w.id
+    from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+    where w.expires_at is null or w.expires_at > clock
     limit 1
   )
   select count(*) into unparked
   from first_unparked u
   -- A job that follows a parked one takes no slot, because it cannot start first. That happens
   -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.due, u.id) > (select f.due, f.id from first_parked f)) is not true;
+  where ((u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;
@@ -12758,17 +12798,10 @@ as $$
 begin
   return exists (
     select
-    from (values (_turn_unparked(), '-infinity'), (_turn_queued(), tail)) state (turn, since)
+    from (values (_turn_unparked()), (_turn_queued())) state (turn)
     where (
-      select j.lane_id = lane
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and j.run_at <= clock
-      order by coalesce(j.resume_at, j.run_at), j.id
+      select w.lane_id = lane from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+      where w.run_at <= clock
       limit 1));
 end
 $$;
@@ -12850,6 +12883,38 @@ return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
 
 comment on function _group_lock_key is 'Private: returns the key of the advisory lock under which a claim assigns a group''s slots.';
 
+-- _holders_in_group: returns the jobs that hold a slot of a group, whether they are running or
+-- between attempts.
+--
+-- Notes:  Starting at the queue's tail skips the entries of finished jobs in the index job_place.
+--         That index can order the holders by run_at, but not by their position.
+--         The planner inlines this function, so the caller's settings apply.
+--         FOR UPDATE does not reach the scan, so _hold_group writes it out.
+create or replace function _holders_in_group(queue_id bigint, key text, tail timestamptz)
+returns table (
+  ctid tid,
+  id bigint,
+  group_position timestamptz,
+  lane_id bigint,
+  run_at timestamptz,
+  lease_until timestamptz,
+  started boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.lease_until,
+    _has_started(j.token), _needs_evaluation(j.linked, j.children)
+  from job j
+  where _queue_of(j.lane_id) = queue_id
+    and j.group_key = key
+    and j.turn = _turn_holds_slot()
+    and j.run_at >= tail
+$$;
+
+comment on function _holders_in_group is 'Private: returns the jobs that hold a slot of a group, whether they are running or between attempts.';
+
 -- _has_parked_jobs: returns one row, which is true if jobs of a group are parked for a slot.
 --
 -- Notes:  It reads backward, because the entries of finished jobs precede the others.
@@ -12862,7 +12927,7 @@ as $$
   select exists (
     select from job j
     where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn = _turn_parked_group()
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0)
 $$;
 
@@ -12984,7 +13049,7 @@ begin
           and j.group_key = key
           and j.turn = _turn_parked_group()
           and (j.expires_at is null or j.expires_at > clock)
-        order by coalesce(j.resume_at, j.run_at), j.id
+        order by _group_position(j), j.id
         limit 1
         for update skip locked);
     elsif not had_parked then
@@ -12998,7 +13063,7 @@ begin
       least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
     -- test point: postpone group
     update job j
-    set resume_at = coalesce(j.resume_at, j.run_at),
+    set resume_at = _group_position(j),
       run_at = until,
       turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
       awaited = true
@@ -13264,18 +13329,18 @@ as $$
 begin
   -- test point: park group jobs
   update job j
-  set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
+  set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
   where j.id = any (array(
       select x.id
       from job x
       where _queue_of(x.lane_id) = target.id
         and x.group_key = key
         and x.turn = _turn_queued()
-        and coalesce(x.resume_at, x.run_at) >= tail
-        and coalesce(x.resume_at, x.run_at) <= clock
+        and _group_position(x) >= tail
+        and _group_position(x) <= clock
         and x.run_at <= clock
         and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
+      order by _group_position(x), x.id
       limit n
       for update skip locked
     ) || array(
@@ -13286,7 +13351,7 @@ begin
         and x.turn = _turn_unparked()
         and x.run_at <= clock
         and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
+      order by _group_position(x), x.id
       limit n
       for update skip locked
     ) || array(
@@ -13405,13 +13470,7 @@ as $$
 declare
   tail constant timestamptz := _queue_tail(queue_id, clock);
 begin
-  return array(
-    select h.id
-    from job h
-    where _queue_of(h.lane_id) = queue_id
-      and h.group_key = key
-      and h.turn = _turn_holds_slot()
-      and h.run_at >= tail);
+  return array(select h.id from _holders_in_group(queue_id, key, tail) h);
 end
 $$;
 
@@ -13453,21 +13512,10 @@ begin
       select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
       from (
         select due.group_key collate "C" as key
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
+        from _lane_heads(target.id, clock) l
         cross join lateral (
-          select j.group_key
-          from job j
-          where j.lane_id = lane.id
-            and j.lane_id > 0
-            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and j.run_at <= clock
-            and j.lease_until is null
-          order by j.run_at, j.id
+          select j.group_key from _due_in_lane(l.id, l.head, l.head_id, clock) j
+          where j.lease_until is null
           limit examined_jobs
         ) due
         limit examined_jobs
@@ -13576,7 +13624,7 @@ begin
         and j.turn = _turn_parked_group()
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
-      order by coalesce(j.resume_at, j.run_at), j.id
+      order by _group_position(j), j.id
       limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
       for no key update skip locked
     ) x
@@ -13621,6 +13669,50 @@ end
 $$;
 
 comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
+
+-- _waiting_in_group: returns the jobs of a group that hold no slot, in the order of the group.
+--
+-- Notes:  The index job_line sorts each value of `turn` separately, so a call reads one `state`.
+--         It omits the jobs whose position is after `due_by`, which may be infinity. A job can have
+--         an earlier position and still not be due, for example if it is suspended.
+--         The planner inlines this function, so the caller's settings apply.
+--         Its conditions and LIMIT reach the index scan. FOR UPDATE does not, so the functions that
+--         park and unpark jobs write the scan out.
+create or replace function _waiting_in_group(
+  queue_id bigint,
+  key text,
+  state integer,
+  tail timestamptz,
+  due_by timestamptz
+)
+returns table (
+  ctid tid,
+  id bigint,
+  group_position timestamptz,
+  lane_id bigint,
+  run_at timestamptz,
+  expires_at timestamptz,
+  started boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.expires_at, _has_started(j.token),
+    _needs_evaluation(j.linked, j.children)
+  from job j
+  where _queue_of(j.lane_id) = queue_id
+    and j.group_key = key
+    and j.turn = state
+    and j.turn <> _turn_holds_slot()  -- The predicate of job_line.
+    -- Starting at the queue's tail skips the index entries of finished jobs. Only queued jobs are
+    -- known to lie above it, because the others keep their position when their run_at changes.
+    and _group_position(j) >= case state when _turn_queued() then tail else '-infinity' end
+    and _group_position(j) <= due_by
+  order by _group_position(j), j.id
+$$;
+
+comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
 
 -- _yield_slot_to_children: frees the group slot of a job in a wait if its children cannot end
 -- without that slot, and returns whether it did. The job joins its group again when it is due.
@@ -13678,6 +13770,21 @@ end
 $$;
 
 comment on function _yield_slot_to_children is 'Private: frees the group slot of a job in a wait if its children cannot end without that slot, and returns whether it did. The job joins its group again when it is due.';
+
+-- _try_share_limits: keeps the limits of a queue from being lifted until the transaction ends.
+-- Returns false if another transaction may be lifting them.
+--
+-- Locks:  tries the queue's parking lock, shared.
+-- Notes:  The caller reads the limits in a later statement. If the result is false, it records each
+--         group whose jobs it parks or postpones in passed_over, because the change cannot see
+--         those jobs.
+create or replace function _try_share_limits(queue_id bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));
+
+comment on function _try_share_limits is 'Private: keeps the limits of a queue from being lifted until the transaction ends. Returns false if another transaction may be lifting them.';
 
 -- _groups_below: returns the next n groups with keys below `bound`, in descending order, and
 -- whether each has a free slot and a due job in the lane. It serves the round robin of
@@ -13743,12 +13850,8 @@ as $$
     -- The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-          and (h.lease_until is not null or h.run_at > clock)
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.lease_until is not null or h.run_at > clock
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s
@@ -13757,11 +13860,8 @@ as $$
     -- queued or unparked job.
     and (g.due
       or g.has_holder and exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at between tail and clock
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.run_at <= clock
           and h.lease_until is null
           -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane
@@ -13786,21 +13886,6 @@ as $$
 $$;
 
 comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane. It serves the round robin of _rotate_groups.';
-
--- _try_share_limits: keeps the limits of a queue from being lifted until the transaction ends.
--- Returns false if another transaction may be lifting them.
---
--- Locks:  tries the queue's parking lock, shared.
--- Notes:  The caller reads the limits in a later statement. If the result is false, it records each
---         group whose jobs it parks or postpones in passed_over, because the change cannot see
---         those jobs.
-create or replace function _try_share_limits(queue_id bigint)
-returns boolean
-language sql
-volatile
-return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id));
-
-comment on function _try_share_limits is 'Private: keeps the limits of a queue from being lifted until the transaction ends. Returns false if another transaction may be lifting them.';
 
 -- _align_window: ends the dedup window that a job has just opened at the next multiple of its
 -- length, counted from the Unix epoch plus `shift`.
@@ -15644,29 +15729,6 @@ $$;
 
 comment on function _flag_links_on_replica is 'Private: does the work of the trigger link_committed now, if it will not fire because session_replication_role is replica.';
 
--- _has_outlasted_children: returns whether a job has children, and all of them have ended.
---
--- Notes:  A parent that a wait woke early has children = 0. A release or retry evaluates it again
---         once this is true, so that its handler learns of the children.
-create or replace function _has_outlasted_children(job_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-begin
-  return exists (select from link l where l.job_id = job_id and l.child offset 0)
-    and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
-end
-$$;
-
-comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
-
 -- _has_pending_link_flags: returns whether _pending_link_flags has any job.
 --
 -- Notes:  Every ack makes this test, so it does not parse the list. While it is true, a job can
@@ -16214,7 +16276,7 @@ begin
   foreach parent in array parents loop
     items := items
       || _cleanup_item(parent.id, parent.lane_id, null, parent.group_key, parent.awaited);
-    parent.resume_at := coalesce(parent.resume_at, parent.run_at);
+    parent.resume_at := _group_position(parent);
     parent.run_at := _register_producer(parent.lane_id);
     parent.turn := _turn_unparked();
     parent.linked := true;
@@ -16964,9 +17026,9 @@ begin
     where _queue_of(j.lane_id) = queue_id
       and j.group_key = key
       and j.turn = _turn_queued()
-      and coalesce(j.resume_at, j.run_at) between _queue_tail(queue_id, clock) and clock
+      and _group_position(j) between _queue_tail(queue_id, clock) and clock
       and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0);
 end
 $$;
@@ -17075,12 +17137,8 @@ begin
     select x.group_key, count(*) as jobs, min(x.since) as since
     from (
       select j.group_key, coalesce(j.lease_until, j.run_at) as since
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-        and (j.lease_until is null or j.lease_until <= clock)
-      order by j.run_at, j.id
+      from _due_in_lane(lane, tail, null, clock) j
+      where j.lease_until is null or j.lease_until <= clock
       limit n
     ) x
     group by x.group_key
@@ -21758,20 +21816,23 @@ $$;
 
 comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
 
--- _fail_attempts: locks the jobs of a batch that have a valid lease, records their errors, and
--- ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.
+-- _end_leases: ends the leases of jobs that will run again, and returns their ids in ascending
+-- order. Every retry, release and recovery of an expired lease does so here.
 --
--- Locks:  the job rows, in id order; as _record_errors, _cancel_superseded and _dead_letter_jobs.
--- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
-create or replace function _fail_attempts(
+-- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
+-- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
+--         delays and errors parallel ids. A null error keeps the job's last one.
+--         With `refund`, the lease uses no attempt, and a null delay means none. Otherwise the
+--         attempt has failed, and a null delay means the job's backoff.
+--         `expired` means that a sweep ends the leases, instead of their consumer.
+create or replace function _end_leases(
   ids bigint[],
-  indexes integer[],
-  tokens bigint[],
+  delays interval[],
   errors text[],
-  clock timestamptz,
-  out dead bigint[],
-  out cancelled bigint[]
+  refund boolean,
+  expired boolean default false
 )
+returns bigint[]
 language plpgsql
 volatile
 set search_path from current
@@ -21781,41 +21842,50 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  failed bigint[];
-  failed_errors text[];
-  has_keys boolean;
+  -- Claims do not scan below the watermark, so even a job without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  ended bigint[];
+  woken_parents bigint[];
 begin
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    bool_or(x.dedup_key is not null)
-  into failed, failed_errors, dead, has_keys
-  from (
-    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
+  with updated as (
+    update job j
+    set lease_until = null,
+      worker = null,
+      -- The token is not refunded, because a fencing token must never decrease.
+      attempt = j.attempt - refund::integer,
+      last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
+      run_at = _batch_clock(stamp) + coalesce(
+        _fixed_interval(delays[width_bucket(j.id, ids)]),
+        case when refund then interval '0' end,
+        (select _job_backoff(j, q, j.attempt) from queue q where q.version = j.settings)),
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then _group_position(j) end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
+      -- Jobs of its group may have been parked behind it while its lease was expired.
+      awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-  if has_keys then
-    cancelled := _cancel_superseded(failed, failed_errors);
-    dead := _without_ids(dead, cancelled);
+    returning j.id, j.children
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where u.children = 0)
+  into ended, woken_parents
+  from updated u;
+
+  -- A parent that a wait woke early has children = 0. If its children have ended since, the next
+  -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
+  -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
+  if woken_parents is not null and (refund or not expired) then
+    update job j
+    set children = null, turn = coalesce(j.turn, _turn_queued())
+    where j.id = any (woken_parents)
+      and exists (select from link l where l.job_id = j.id and l.child offset 0)
+      and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
   end if;
-  if dead is not null then
-    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
-      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
-  end if;
+  return ended;
 end
 $$;
 
-comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
+comment on function _end_leases is 'Private: ends the leases of jobs that will run again, and returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
 
 -- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
 -- _sort_batch.
@@ -22065,79 +22135,6 @@ $$;
 
 comment on function _record_unknown_task is 'Private: records for doctor that an attempt was released because its worker does not know the job''s task.';
 
--- _schedule_retries: ends the valid leases of a batch and sets the time of each next attempt. It
--- returns the ids of those jobs in ascending order.
---
--- Locks:  as _register_job_lanes and _record_reported_failures. The caller has locked the jobs.
--- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
-create or replace function _schedule_retries(
-  ids bigint[],
-  indexes integer[],
-  tokens bigint[],
-  errors text[],
-  delays interval[],
-  clock timestamptz
-)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
-  stamp constant timestamptz := _register_job_lanes(ids);
-  retried bigint[];
-  ambiguous bigint[];
-begin
-  with updated as (
-    update job j
-    set run_at = _batch_clock(stamp) + coalesce(
-        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
-        _backoff(
-          j.attempt,
-          coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor),
-          coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))),
-      lease_until = null,
-      -- A job in a group keeps its position and its slot.
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case
-        when j.turn is not null then _turn_holds_slot()
-        -- A parent that a wait woke early has children = 0. If its children have ended since, the
-        -- next claim must evaluate it again, so that its handler learns of them.
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null,
-      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
-    from queue q
-    where q.version = j.settings
-      and j.id = any (ids)
-      and j.token = tokens[_input_index(j.id, ids, indexes)]
-      and j.lease_until > clock
-    returning j.id, j.last_error
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
-  into retried, ambiguous
-  from updated u;
-
-  -- These jobs have the error text of an expired lease, but must not count as crashed.
-  if ambiguous is not null then
-    perform _record_reported_failures(ambiguous);
-  end if;
-  return retried;
-end
-$$;
-
-comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
-
 -- _set_keep_done: overrides the history retention of jobs that are about to be acked.
 --
 -- Locks:  as _lock_batch.
@@ -22249,6 +22246,110 @@ end
 $$;
 
 comment on function _settle_crashes is 'Private: retries jobs that have killed a process of their worker, or dead-letters them at max_crashes. It returns the outcomes in input order.';
+
+-- _settle_failures: fails the current attempts of a batch, and returns the outcomes in input order.
+-- A job dies if it has no attempt left, or with `is_final`. Otherwise it is retried.
+--
+-- Locks:  the job rows, in id order; as _record_errors, _cancel_superseded, _dead_letter_jobs,
+--         _end_leases and _record_reported_failures.
+-- Notes:  The arrays are the arguments of retry_many, and have passed its checks.
+create or replace function _settle_failures(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  is_final boolean
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  batch constant record := _sort_batch(job_ids);
+  last integer;
+  outcomes text[];
+  failed record;
+  cancelled bigint[];
+  retried bigint[];
+begin
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      outcomes := outcomes || _settle_failures(
+        job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last], is_final);
+    end loop;
+    return outcomes;
+  end if;
+
+  -- 1. Lock all jobs that have a valid lease. If the later stages locked their own jobs, they could
+  -- deadlock with heartbeat_many.
+  select array_agg(x.id) as ids, array_agg(x.error) as errors, array_agg(x.delay) as delays,
+    array_agg(x.id) filter (where is_final or x.out_of_attempts) as dead,
+    array_agg(x.id) filter (where _may_be_suspect(coalesce(x.error, x.last_error))) as ambiguous,
+    bool_or(x.dedup_key is not null) as has_keys
+  into failed
+  from (
+    select j.id, j.dedup_key, j.last_error,
+      coalesce(
+        errors[_input_index(j.id, batch.ids, batch.indexes)],
+        case when is_final then 'failed' end) as error,
+      delays[_input_index(j.id, batch.ids, batch.indexes)] as delay,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (batch.ids)
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+
+  -- 2. Record the errors while the jobs still have their rows.
+  perform _record_errors(failed.ids, failed.errors);
+
+  -- 3. End the jobs that get no further attempt. One that has a successor is cancelled.
+  if failed.has_keys then
+    cancelled := _cancel_superseded(failed.ids, failed.errors);
+    failed.dead := _without_ids(failed.dead, cancelled);
+  end if;
+  if failed.dead is not null then
+    perform _dead_letter_jobs(
+      failed.dead, case when is_final then 'failed' else 'max attempts exceeded' end, array(
+        select failed.errors[width_bucket(u.id, failed.ids)] from unnest(failed.dead) u (id)));
+  end if;
+
+  -- 4. Retry the others.
+  if not is_final then
+    retried := _end_leases(failed.ids, failed.delays, failed.errors, refund => false);
+    -- These jobs have the error text of an expired lease, but must not count as crashed.
+    if failed.ambiguous is not null then
+      perform _record_reported_failures(failed.ambiguous);
+    end if;
+    perform _notify_job_queues(retried);
+  end if;
+
+  return array(
+    select case
+      when _is_in_sorted(u.id, retried) then 'retried'
+      when _is_in_sorted(u.id, failed.dead) then 'dead'
+      when _is_in_sorted(u.id, cancelled) then 'cancelled'
+      else _lost_or_gone(u.id)
+    end
+    from unnest(job_ids) u (id));
+end
+$$;
+
+comment on function _settle_failures is 'Private: fails the current attempts of a batch, and returns the outcomes in input order. A job dies if it has no attempt left, or with `is_final`. Otherwise it is retried.';
 
 -- _settle_mixed: applies a different action to each job and returns the outcomes in input order.
 --
@@ -22965,7 +23066,7 @@ $comment$;
 
 -- dead_letter_many: fails several jobs permanently and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _cancel_superseded and _dead_letter_jobs.
+-- Locks:  as _settle_failures.
 -- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
 create or replace function dead_letter_many(
   job_ids bigint[],
@@ -22977,77 +23078,15 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  failed bigint[];
-  last_errors text[];
-  has_keys boolean;
-  cancelled bigint[];
-  dead bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('dead_letter_many');
   end if;
-  -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
-  batch := _sort_batch(job_ids);
-
-  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
-  -- all jobs are first locked in id order.
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from dead_letter_many(job_ids[i:last], tokens[i:last], errors[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  -- Lock the jobs that have a valid lease.
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id),
-    bool_or(x.dedup_key is not null)
-  into failed, last_errors, has_keys
-  from (
-    select j.id, j.dedup_key,
-      coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-
-  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
-  perform _record_errors(failed, last_errors);
-  dead := failed;
-  if has_keys then
-    cancelled := _cancel_superseded(failed, last_errors);
-    dead := coalesce(_without_ids(failed, cancelled), '{}');
-    last_errors := array(
-      select last_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id);
-  end if;
-  perform _dead_letter_jobs(dead, 'failed', last_errors);
-
-  -- Report the outcomes in input order.
   return query
-  select u.ordinal, u.job_id,
-    case
-      when _is_in_sorted(u.job_id, dead) then 'dead'
-      when u.job_id = any (cancelled) then 'cancelled'
-      else _lost_or_gone(u.job_id)
-    end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
+  select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
+    unnest(_settle_failures(job_ids, tokens, errors, null, is_final => true));
 end
 $$;
 
@@ -23285,9 +23324,8 @@ $comment$;
 
 -- release_many: releases several jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes and _cancel_superseded.
+-- Locks:  the job rows, in id order; as _end_leases and _cancel_superseded.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
--- Notes:  Only attempt is decremented. The fencing token must never decrease.
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -23308,9 +23346,8 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  stamp timestamptz;
-  done bigint[];
-  has_keys boolean;
+  held record;
+  released bigint[];
   cancelled bigint[];
 begin
   if _is_open_to_public() then
@@ -23332,41 +23369,30 @@ begin
     return;
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = _batch_clock(stamp)
-        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
-      attempt = j.attempt - 1,
-      lease_until = null,
-      -- A job in a group keeps its position and its slot.
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case
-        when j.turn is not null then _turn_holds_slot()
-        -- A parent that a wait woke early has children = 0. If its children have ended since, the
-        -- next claim must evaluate it again, so that its handler learns of them.
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null
+  select array_agg(x.id) as ids, array_agg(x.delay) as delays,
+    bool_or(x.dedup_key is not null) as has_keys
+  into held
+  from (
+    select j.id, j.dedup_key, delays[_input_index(j.id, batch.ids, batch.indexes)] as delay
+    from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id, j.dedup_key
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
-  into done, has_keys
-  from updated u;
-  if has_keys then
-    cancelled := _cancel_superseded(done, null);
+    order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    for no key update
+  ) x;
+  released := _end_leases(held.ids, held.delays, null, refund => true);
+  if held.has_keys then
+    cancelled := _cancel_superseded(released, null);
   end if;
-  perform _notify_job_queues(done);
+  perform _notify_job_queues(released);
 
   return query
   select u.ordinal, u.job_id,
     case
       when u.job_id = any (cancelled) then 'cancelled'
-      when _is_in_sorted(u.job_id, done) then 'released'
+      when _is_in_sorted(u.job_id, released) then 'released'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -23659,7 +23685,7 @@ $comment$;
 
 -- retry_many: retries several failed jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _fail_attempts and _register_job_lanes.
+-- Locks:  as _settle_failures.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 create or replace function retry_many(
   job_ids bigint[],
@@ -23672,59 +23698,17 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  failed record;
-  retried bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('retry_many');
   end if;
-  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
-  batch := _sort_batch(job_ids);
-
-  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
-  -- all jobs are first locked in id order.
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from retry_many(job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
-  -- stage locked its own jobs, it could deadlock with heartbeat_many.
-  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Schedule the jobs that remain, and notify idle consumers.
-  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
-  perform _notify_job_queues(retried);
-
-  -- Report the outcomes in input order.
   return query
-  select u.ordinal, u.job_id,
-    case
-      when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.dead) then 'dead'
-      when u.job_id = any (failed.cancelled) then 'cancelled'
-      else _lost_or_gone(u.job_id)
-    end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
+  select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
+    unnest(_settle_failures(job_ids, tokens, errors, delays, is_final => false));
 end
 $$;
 
@@ -23858,6 +23842,22 @@ Example:
     job_id => 1, token => 1, retries => 1, state => '{"page": 2}', error => 'connection refused');
   -- saved
 $comment$;
+
+-- _job_backoff: returns the delay after a job's failed attempt. A setting that the job does not
+-- have comes from `settings`, the version of its queue at enqueue.
+create or replace function _job_backoff(j job, settings queue, attempt integer)
+returns interval
+language sql
+volatile
+return _backoff(
+  attempt,
+  coalesce(j.retry_backoff, settings.retry_backoff),
+  coalesce(j.retry_factor, settings.retry_factor),
+  coalesce(j.retry_delay, settings.retry_delay),
+  _max_retry_delay(j.retry_delay, j.retry_max_delay, settings),
+  coalesce(j.retry_jitter, settings.retry_jitter));
+
+comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt. A setting that the job does not have comes from `settings`, the version of its queue at enqueue.';
 
 -- queues: queues and their current settings.
 create or replace view queues as
@@ -27383,16 +27383,7 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _backoff(
-    attempts,
-    coalesce(held.retry_backoff, q.retry_backoff),
-    coalesce(held.retry_factor, q.retry_factor),
-    coalesce(held.retry_delay, q.retry_delay),
-    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
-    coalesce(held.retry_jitter, q.retry_jitter))
-  into delay
-  from queue q
-  where q.version = held.settings;
+  select _job_backoff(held, q, attempts) into delay from queue q where q.version = held.settings;
 end
 $$;
 
@@ -34202,13 +34193,8 @@ as $$
   from _queue_lanes(queue_id, clock) l
   cross join lateral (
     select coalesce(j.lease_until, j.run_at) as since
-    from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (l.tail, l.tail_id)
-      and j.run_at <= clock
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
+    from _due_in_lane(l.id, l.tail, l.tail_id, clock) j
+    where j.lease_until is null or j.lease_until <= clock
     limit n
   ) ready
 $$;
@@ -36228,7 +36214,7 @@ as $$
 declare
   stamp constant timestamptz := _register_producer(subject.lane_id);
   due constant timestamptz := greatest(wanted, stamp);
-  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
+  old_position constant timestamptz := _group_position(subject);
   lifetime interval;
   times record;
   items loose_end[];
@@ -37016,7 +37002,7 @@ begin
     update job j
     set lane_id = lane,
       run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+      resume_at = case when j.turn = _turn_queued() then _group_position(j)
         else j.resume_at end,
       turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
         else j.turn end,
@@ -37480,26 +37466,18 @@ declare
       and o.value = '"round_robin"');
   ahead constant bigint[] := array(
     select r.id
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between subject.lane_id and _last_lane(_queue_of(subject.lane_id))
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(_queue_of(subject.lane_id), clock) l
     cross join lateral (
       select j.id, j.run_at
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= case when lane.id = subject.lane_id then subject.run_at else clock end
-        and j.lease_until is null
-      order by j.run_at, j.id
+      from _due_in_lane(
+        l.id, l.head, l.head_id,
+        case when l.id = subject.lane_id then subject.run_at else clock end) j
+      where j.lease_until is null
       limit 1000
     ) r
-    where lane.id > subject.lane_id
-      or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id)
+    where l.id >= subject.lane_id
+      and (l.id > subject.lane_id
+        or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id))
     limit 1000);
 begin
   return query select case when ahead = '{}' then 'ready' else 'backlog' end,
@@ -37569,48 +37547,35 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
-        coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key = subject.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until is not null or j.run_at > clock
-          or not _needs_evaluation(j.linked, j.children)
-          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      select h.id, h.lease_until is not null as leased, h.started, h.group_position
+      from _holders_in_group(target.id, subject.group_key, tail) h
+      where h.lease_until is not null or h.run_at > clock or not h.unevaluated
+        or not exists (
+          select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
+          offset 0)
       union all
-      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
-      select first.id, false,
-        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
-      from (
-        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-          (_turn_parked_group(), '-infinity')
-      ) state (turn, since)
+      -- The first jobs in each other state.
+      select first.id, false, first.started and state.turn <> _turn_parked_group(),
+        first.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
-        select x.id, x.token, x.due
+        select w.*
         from (
-          select j.*, coalesce(j.resume_at, j.run_at) as due
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = subject.group_key
-            and j.turn = state.turn
-            and j.turn <> _turn_holds_slot()
-            and coalesce(j.resume_at, j.run_at) between state.since and clock
-          order by due, j.id
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
           -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
-        ) x
+        ) w
         -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
         -- its death will block the group.
-        where (x.turn <> _turn_queued() or x.run_at <= clock)
-          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
-          and (not _needs_evaluation(x.linked, x.children)
-            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        where (state.turn <> _turn_queued() or w.run_at <= clock)
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
         limit limits.slots
       ) first
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
+    order by candidate.leased desc, candidate.started desc, candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.
@@ -37766,35 +37731,24 @@ begin
   select x.id into subject
   from (
     (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until > clock) is not true
+      select h.id, _turn_holds_slot() as turn, h.run_at, h.group_position, h.unevaluated
+      from _holders_in_group(queue_id, key, tail) h
+      where (h.lease_until > clock) is not true
       limit 1000
     )
     union all
-    select first.*
+    select w.id, state.turn, w.run_at, w.group_position, w.unevaluated
     from unnest(array[
       _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
     ]) state (turn)
     cross join lateral (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1000
-    ) first
+      select * from _waiting_in_group(queue_id, key, state.turn, '-infinity', 'infinity') limit 1000
+    ) w
   ) x
   -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
   -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
-    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+    x.unevaluated, x.group_position, x.id
   limit 1;
 
   -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
@@ -37843,18 +37797,13 @@ stable
 as $$
   select count(*), count(*) filter (where x.lease_until > clock)
   from (
-    select j.lease_until
-    from job j
-    where _queue_of(j.lane_id) = queue_id
-      and j.group_key = key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= tail
+    select h.lease_until from _holders_in_group(queue_id, key, tail) h
     union all
     (
       select null::timestamptz
       from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn <> _turn_holds_slot()
-      order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+      order by j.turn desc, _group_position(j) desc, j.id desc
     )
     limit n
   ) x
@@ -41453,17 +41402,7 @@ declare
   -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
-    from (
-      select j.id, j.lease_until
-      from job j
-      where j.lane_id = _expired_leases_past_head.lane_id
-        and j.lane_id > 0
-        and (j.run_at, j.id)
-          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit n
-    ) x
+    from (select * from _due_in_lane(lane_id, head, head_id, clock) limit n) x
     where x.lease_until <= clock);
 begin
   -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
@@ -41724,12 +41663,7 @@ begin
   -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
   select count(*) <= 1 + _max_drained_lanes() and not bool_or(
     (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-      select from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-        and j.run_at <= to_timestamp(clock)
-      offset 0))
+      select from _due_in_lane(l.id, m.tail, m.tail_id, to_timestamp(clock))))
   into lanes_idle
   from lane l
   left join _watermark(l.id) m on m.head <= to_timestamp(clock)
@@ -42131,7 +42065,7 @@ comment on function _record_sweep is 'Private: records that a sweep starts now, 
 -- committed below the heads of a queue, and returns their number.
 --
 -- Locks:  as _bucket_is_free; the rows of passed_producer and of the jobs (SKIP LOCKED); as
---         _requeue_swept_jobs.
+--         _requeue_late_jobs.
 -- Notes:  _sweep_lane finds these jobs too, but it starts at the tail and pauses after a slow
 --         search. This search starts at the producer's bucket and is not repeated, so it needs no
 --         pause.
@@ -42181,7 +42115,7 @@ begin
       limit n - total
       for update skip locked);
     if late <> '{}' then
-      perform _requeue_swept_jobs(lane.id, null, late, null, null);
+      perform _requeue_late_jobs(lane.id, late);
       total := total + cardinality(late);
     end if;
     -- At the limit, the rows stay for the next call.
@@ -42193,6 +42127,56 @@ end
 $$;
 
 comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
+
+-- _recover_leases: ends expired leases whose jobs will run again, and counts their crashes.
+--
+-- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _end_leases. The
+--         caller has locked the jobs.
+-- Notes:  failed has the ids of the expired leases that use their attempts, and errors has their
+--         errors. The caller may have ended some of these jobs, which `retryable` then omits.
+--         failed and refunded must ascend.
+create or replace function _recover_leases(
+  retryable bigint[],
+  failed bigint[],
+  errors text[],
+  refunded bigint[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
+  -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+  -- begun to stop, or has reported an outage.
+  stopped constant bigint[] := array(
+    select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+  crashed constant bigint[] := array(select unnest(unrenewed) except select unnest(stopped));
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  delays constant interval[] := array(
+    select case when u.id <> all (overdue) then interval '0' end from unnest(failed) u (id));
+begin
+  perform _record_suspects(crashed);
+  perform _record_crashes(crashed);
+  perform _record_stopped_attempts(stopped);
+  if refunded <> '{}' then
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+    perform _end_leases(refunded, null, null, refund => true, expired => true);
+  end if;
+  perform _end_leases(failed, delays, errors, refund => false, expired => true);
+end
+$$;
+
+comment on function _recover_leases is 'Private: ends expired leases whose jobs will run again, and counts their crashes.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -42326,20 +42310,11 @@ $$;
 
 comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
 
--- _requeue_swept_jobs: gives retryable and late jobs a new run_at above their lane's head, where
--- claims find them.
+-- _requeue_late_jobs: gives jobs that were committed below their lane's head a new run_at above it,
+-- where claims find them.
 --
--- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
---         The caller has locked the jobs.
--- Notes:  failed has the ids of the expired leases that use their attempts, in ascending order, and
---         errors has their errors. The other retryable jobs are changed as by release_many.
-create or replace function _requeue_swept_jobs(
-  lane_id bigint,
-  retryable bigint[],
-  late bigint[],
-  failed bigint[],
-  errors text[]
-)
+-- Locks:  as _register_producer. The caller has locked the jobs.
+create or replace function _requeue_late_jobs(lane_id bigint, ids bigint[])
 returns void
 language plpgsql
 volatile
@@ -42349,68 +42324,24 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
-declare
-  -- Any other error than _expiry_error means that the attempt reached max_run_time.
-  overdue constant bigint[] := array(
-    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
-  unrenewed constant bigint[] := array(
-    select unnest(retryable) except select unnest(overdue || refunded));
-  crashed bigint[];
-  stopped bigint[];
 begin
-  if retryable is not null then
-    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
-    -- begun to stop, or has reported an outage.
-    stopped := array(
-      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
-    crashed := array(select unnest(unrenewed) except select unnest(stopped));
-    perform _record_suspects(crashed);
-    perform _record_crashes(crashed);
-    perform _record_stopped_attempts(stopped);
-    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
-  end if;
-
   -- The clock is read after this call, so that no watermark has passed the new run_at.
   perform _register_producer(lane_id);
   update job j
-  -- An overdue job gets its backoff, as after any failure. The others are due at once.
-  set run_at = _now() + case when j.id = any (overdue) then (
-      select _backoff(
-        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
-        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-        coalesce(j.retry_jitter, q.retry_jitter))
-      from queue q where q.version = j.settings) else '0' end,
-    attempt = j.attempt - (j.id = any (refunded))::integer,
-    lease_until = null,
-    worker = null,
-    turn = case
-      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
-      when j.turn is null then case
-        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
-        then _turn_queued() end
-      -- A job keeps its group's slot between attempts.
-      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
-      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
-      else _turn_unparked() end,
-    children = case
-      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
-      else j.children end,
+  set run_at = _now(),
+    -- The tail can now pass the job's position, and the search for queued jobs starts there. A job
+    -- between attempts keeps its slot.
+    turn = case when j.turn <> _turn_holds_slot() then _turn_unparked() else j.turn end,
     -- A job keeps its position if it has a group or becomes unparked.
-    resume_at = case when j.group_key is not null
-        or j.turn <> _turn_holds_slot() and j.lease_until is null
-      then coalesce(j.resume_at, j.run_at) end,
+    resume_at = case when j.group_key is not null or j.turn <> _turn_holds_slot()
+      then _group_position(j) end,
     -- Jobs of its group may be parked behind it.
-    awaited = j.awaited or j.turn is not null,
-    -- width_bucket finds the id in the sorted array by binary search.
-    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
-      else errors[width_bucket(j.id, failed)] end
-  where j.id = any (retryable || late);
+    awaited = j.awaited or j.turn is not null
+  where j.id = any (ids);
 end
 $$;
 
-comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
+comment on function _requeue_late_jobs is 'Private: gives jobs that were committed below their lane''s head a new run_at above it, where claims find them.';
 
 -- _run_maintenance_steps: advances a queue's heads, sweeps the queue and fires its schedules for a
 -- claim.
@@ -42709,7 +42640,7 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
---         _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
+--         _dead_letter_jobs, _recover_leases, _requeue_late_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -42780,7 +42711,8 @@ begin
   -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
     refunded := array(
-      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token)
+      order by j.id);
     failed := array(
       select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
       order by 1);
@@ -42800,8 +42732,11 @@ begin
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
   late := coalesce(cardinality(locked.late), 0)::bigint;
-  if recovered + late > 0 then
-    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
+  if recovered > 0 then
+    perform _recover_leases(locked.retryable, failed, errors, refunded);
+  end if;
+  if late > 0 then
+    perform _requeue_late_jobs(lane_id, locked.late);
   end if;
   if refunded <> '{}' then
     -- As in release_many, this follows the refund, because it reads the number of attempts.
@@ -43603,39 +43538,18 @@ returns table (since timestamptz)
 language sql
 stable
 as $$
-  select w.since
-  from (
-    values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')
-  ) state (turn, since)
+  select w.group_position
+  from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
   cross join lateral (
-    select x.since
-    from (
-      select j.id, j.run_at, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) limit n + 100) x
     where state.turn = _turn_parked_group() or x.run_at <= clock
       or (select * from _is_postponed(queue_id, key, x.run_at, x.id))
     limit n
   ) w
   union all (
-    select x.since
-    from (
-      select j.id, j.run_at, j.lease_until, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _holders_in_group(queue_id, key, tail) limit n + 100) x
     where x.lease_until is null
       and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
     limit n)
@@ -43858,9 +43772,8 @@ begin
     from (
       select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
-        and j.turn = _turn_holds_slot()
-      limit 10
+      where j.id = any (array(
+        select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
     order by 2 desc nulls first
@@ -44029,9 +43942,7 @@ begin
         select from job j
         where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
         union all
-        select from job j
-        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
-          and j.lease_until is null
+        select from _holders_in_group(q.id, g.key, '-infinity') h where h.lease_until is null
         limit 1000
       ) behind
       limit 1000
@@ -46069,19 +45980,10 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
-        state (turn, since)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
       cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) >= state.since
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
+        select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) w
+        where w.run_at <= clock
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated
@@ -46127,24 +46029,9 @@ begin
     select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
       count(*) filter (where not r.unevaluated)
     into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
-        and _last_lane(_evaluate_next_in_lanes.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) lane
     cross join lateral (
-      select j.id, j.run_at,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
+      select * from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j where j.ready
       limit reach
     ) r;
     if candidates is not null then
@@ -46201,16 +46088,10 @@ declare
             and j.turn > _turn_holds_slot()
             -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
-          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+          order by j.turn desc, _group_position(j) desc, j.id desc
           offset 0)
         -- It has no slot holder.
-        and not exists (
-          select from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-          offset 0)
+        and not exists (select from _holders_in_group(target.id, g.key, tail) offset 0)
         -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
         -- if no group of the queue is blocked.
         and not exists (
@@ -46222,17 +46103,11 @@ declare
           offset 0)
       then (
         -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
-        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_queued()
-          and coalesce(j.resume_at, j.run_at) >= tail
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
+        select case when not w.unevaluated then w.ctid end
+        from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+        where w.run_at <= clock
           -- An expired job keeps its position only if its death will block the group.
-          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-        order by coalesce(j.resume_at, j.run_at), j.id
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
         limit 1
       ) end
     from unnest(groups) g (key));
@@ -46275,12 +46150,8 @@ declare
   can_start boolean := false;
 begin
   if target.group_limit < unlimited() and exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, key, tail) h
+      where h.lease_until is not null or h.run_at > clock
       offset target.group_limit - 1)
     or exists (
       select from dead_job d
@@ -46449,17 +46320,13 @@ declare
           as free
       from (
         (
-          select j.ctid, j.lease_until is null as unleased, 1 as slots
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-            -- A group with unlimited slots needs no count, and can have many holders. Read only
-            -- those without a lease that have been due longest.
-            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (j.lease_until is null or target.group_limit < unlimited())
-          order by j.run_at
+          select h.ctid, h.lease_until is null as unleased, 1 as slots
+          from _holders_in_group(target.id, g.key, tail) h
+          -- A group with unlimited slots needs no count, and can have many holders. Read only
+          -- those without a lease that have been due longest.
+          where h.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (h.lease_until is null or target.group_limit < unlimited())
+          order by h.run_at
           limit case target.group_limit
             when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
@@ -46479,13 +46346,14 @@ declare
       from (
         select candidate.ctid, candidate.ready,
           bool_or(candidate.stops) over (
-            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+            order by candidate.started desc, candidate.group_position, candidate.id
+            rows unbounded preceding
           ) as stopped
         from (
           (
             -- Holders between attempts. One that is not ready keeps only its own slot.
             select j.ctid, j.id, _has_started(j.token) as started,
-              coalesce(j.resume_at, j.run_at) as due,
+              _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
@@ -46495,59 +46363,42 @@ declare
           (
             -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
             -- overtake it.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_queued()
-              and coalesce(j.resume_at, j.run_at) >= tail
-              and coalesce(j.resume_at, j.run_at) <= clock
-              and j.run_at <= clock
+            select w.ctid, w.id, w.started, w.group_position,
+              not w.unevaluated and (w.expires_at <= clock) is not true as ready,
+              w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+            where w.run_at <= clock
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
             -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
-            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
-            -- unparked for a time after `clock` stops the group until then.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock
-                and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_unparked()
-              and least(j.resume_at, j.run_at) <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+            -- Unparked jobs. One that was unparked for a time after `clock` stops the group until
+            -- then.
+            select w.ctid, w.id, w.started, w.group_position,
+              w.run_at <= clock and not w.unevaluated
+                and (w.expires_at <= clock) is not true as ready,
+              w.run_at > clock or w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
+            where least(w.group_position, w.run_at) <= clock
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
             -- Jobs that are parked for a slot. They must be unparked before a later job runs.
-            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
-              false as ready, true as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_parked_group()
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+            select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
+            from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
+            where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
         ) candidate
         -- 3. Give the free slots to the first candidates. Started jobs come first, because other
         -- jobs may wait for them. A batch needs only one free slot.
-        order by candidate.started desc, candidate.due, candidate.id
+        order by candidate.started desc, candidate.group_position, candidate.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
@@ -46741,27 +46592,12 @@ begin
   unevaluated := array[]::bigint[];
   skipped_jobs := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
+    select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+      j.lease_until is not null as runs, j.unevaluated
+    from _lane_heads(target.id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) j
+    where (j.expires_at is null or j.expires_at > clock)
+      and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
   loop
     if ready.runs then
       if limited then
@@ -46883,13 +46719,8 @@ begin
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail
+    from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
     foreach rotating in array array[true, false] loop
@@ -46898,16 +46729,9 @@ begin
         array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
       into front
       from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
+        select j.ctid, j.group_key, j.group_key is null and not j.unevaluated as free
+        from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j
+        where j.ready
         limit case when rotating then n - cardinality(candidates) else 1000 end
       ) r;
       exit when front.jobs = 0;
@@ -48517,27 +48341,15 @@ begin
     select x.jobs
     from (
       select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
+      from _lane_heads(queue_id, clock) l
       cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
+        select j.bytes from _due_in_lane(l.id, l.head, l.head_id, clock) j
+        where j.ready and j.turn is null
         limit n
       ) ready
+      where not exists (
+        select from lane g
+        where g.id between _first_lane(queue_id) and _last_lane(queue_id) and g.ordered)
       window w as (rows unbounded preceding)
       limit n
     ) x
@@ -48685,18 +48497,9 @@ begin
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
-    ) lane
-    cross join lateral (
-      select r.id, r.token
-      from job r
-      where r.lane_id = lane.id
-        and r.lane_id > 0
-        and r.run_at <= clock
-        and r.lease_until is not null
-    ) j;
+    from _lane_heads(target.id, clock) l
+    cross join _due_in_lane(l.id, null, null, clock) j
+    where j.lease_until is not null;
     -- The claim may lease nothing, and the next one must not scan the backlog again.
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     values (target.id, state.job_ids, state.tokens, '{}', '{}')
@@ -48797,14 +48600,8 @@ begin
     from lane l
     left join _watermark(l.id) m on m.head <= clock
     left join lateral (
-      select j.id
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.id from _due_in_lane(l.id, m.head, m.head_id, clock) j
+      where j.lease_until is null
       limit 2
     ) due on true
     where l.id between _first_lane(target.id) and _last_lane(target.id)
@@ -48858,24 +48655,8 @@ declare
 begin
   for ready in
     select r.ctid, r.id, r.group_key, s.since
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.ctid, j.id, j.group_key, j.attempt, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-    ) r
+    from _lane_heads(queue_id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) r
     left join lateral (
       select i.since
       from suspect i
@@ -48885,6 +48666,7 @@ begin
         and (r.turn is null or r.turn = _turn_holds_slot())
       offset 0
     ) s on true
+    where r.ready
   loop
     if ready.since is not null then
       ctids := ctids || ready.ctid;
@@ -48912,7 +48694,7 @@ begin
     stamp := _register_job_lanes(ids[1:in_front]);
     update job j
     set run_at = stamp + delays[array_position(ids, j.id)],
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+      resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
       perform _record_progress(queue_id);
@@ -48986,7 +48768,7 @@ begin
     ) s on true
     where j.id = any (job_ids)
     order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
+      _group_position(j), j.id
   loop
     -- The later jobs of a group are released with its suspect, which preserves their order.
     in_group := case when claimed.group_key is not null
@@ -49093,18 +48875,13 @@ begin
       -- since the statement's snapshot is left for the next claim.
       where j.ctid = any (array(
         select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        from _lane_heads(target.id, clock) lane
         cross join lateral (
           select r.ctid from job r
           where r.lane_id = lane.id
             and r.lane_id > 0  -- The predicate of the index job_claim.
             -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and (r.run_at, r.id) >= (coalesce(lane.head, '-infinity'), coalesce(lane.head_id, 0))
             and r.run_at <= clock
             -- test point: claim lease check
             and r.lease_until is null  -- Maintenance recovers expired leases.
@@ -49240,8 +49017,8 @@ begin
           limit n - cardinality(chosen.free)
         ))
       returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
+        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
+        j.lease_until, j.last_error, j.parent_id, j.children
     )
     select
       c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
@@ -49250,7 +49027,7 @@ begin
         case when c.settings = target.version then target.max_attempts
           else (select q.max_attempts from queue q where q.version = c.settings) end),
       _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      case when c.attempt > 1 then c.run_at else c.group_position end,
       c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
       nullif(c.children, 0)
     from claimed c
@@ -49262,9 +49039,9 @@ begin
     -- have a lower priority, or a later run_at from an unpark or a retry.
     window earlier_in_group as (
       partition by c.group_key collate "C", case when c.group_key is null then c.id end
-      order by coalesce(c.resume_at, c.run_at), c.id)
+      order by c.group_position, c.id)
     order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
-      coalesce(c.resume_at, c.run_at), c.id;
+      c.group_position, c.id;
     get diagnostics taken = row_count;
 
     -- 3. Apply the pauses and rates of the groups, if the queue has any.
@@ -49892,6 +49669,218 @@ stable
 return array(
   select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
 
+create or replace function _has_outlasted_children(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from link l where l.job_id = job_id and l.child offset 0)
+    and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
+end
+$$;
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  refunded constant bigint[] := array(select unnest(retryable) except select unnest(failed));
+  unrenewed constant bigint[] := array(
+    select unnest(retryable) except select unnest(overdue || refunded));
+  crashed bigint[];
+  stopped bigint[];
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop, or has reported an outage.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
+    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    attempt = j.attempt - (j.id = any (refunded))::integer,
+    lease_until = null,
+    worker = null,
+    turn = case
+      -- The next claim must evaluate a parent whose children have ended since a wait woke it.
+      when j.turn is null then case
+        when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id)
+        then _turn_queued() end
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    children = case
+      when j.children = 0 and j.id = any (refunded) and _has_outlasted_children(j.id) then null
+      else j.children end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null or j.id = any (refunded) then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+create or replace function _schedule_retries(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  clock timestamptz
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  retried bigint[];
+  ambiguous bigint[];
+begin
+  with updated as (
+    update job j
+    set run_at = stamp + coalesce(
+        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null,
+      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into retried, ambiguous
+  from updated u;
+
+  -- These jobs have the error text of an expired lease, but must not count as crashed.
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  return retried;
+end
+$$;
+
+create or replace function _fail_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out dead bigint[],
+  out cancelled bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+  has_keys boolean;
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    bool_or(x.dedup_key is not null)
+  into failed, failed_errors, dead, has_keys
+  from (
+    select j.id, j.dedup_key, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if has_keys then
+    cancelled := _cancel_superseded(failed, failed_errors);
+    dead := _without_ids(dead, cancelled);
+  end if;
+  if dead is not null then
+    perform _dead_letter_jobs(dead, 'max attempts exceeded', array(
+      select failed_errors[width_bucket(u.id, failed)] from unnest(dead) u (id) order by u.id));
+  end if;
+end
+$$;
+
 create or replace function _move_legacy_history()
 returns void
 language plpgsql
@@ -49912,6 +49901,14 @@ $$;
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
+
+comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
+
+comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
+
+comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
 
 comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
 

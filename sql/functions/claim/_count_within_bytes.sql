@@ -24,27 +24,15 @@ begin
     select x.jobs
     from (
       select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
+      from _lane_heads(queue_id, clock) l
       cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
+        select j.bytes from _due_in_lane(l.id, l.head, l.head_id, clock) j
+        where j.ready and j.turn is null
         limit n
       ) ready
+      where not exists (
+        select from lane g
+        where g.id between _first_lane(queue_id) and _last_lane(queue_id) and g.ordered)
       window w as (rows unbounded preceding)
       limit n
     ) x

@@ -30,18 +30,9 @@ begin
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
-    ) lane
-    cross join lateral (
-      select r.id, r.token
-      from job r
-      where r.lane_id = lane.id
-        and r.lane_id > 0
-        and r.run_at <= clock
-        and r.lease_until is not null
-    ) j;
+    from _lane_heads(target.id, clock) l
+    cross join _due_in_lane(l.id, null, null, clock) j
+    where j.lease_until is not null;
     -- The claim may lease nothing, and the next one must not scan the backlog again.
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     values (target.id, state.job_ids, state.tokens, '{}', '{}')

@@ -33,14 +33,8 @@ begin
     from lane l
     left join _watermark(l.id) m on m.head <= clock
     left join lateral (
-      select j.id
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.id from _due_in_lane(l.id, m.head, m.head_id, clock) j
+      where j.lease_until is null
       limit 2
     ) due on true
     where l.id between _first_lane(target.id) and _last_lane(target.id)

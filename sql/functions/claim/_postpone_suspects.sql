@@ -29,24 +29,8 @@ declare
 begin
   for ready in
     select r.ctid, r.id, r.group_key, s.since
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.ctid, j.id, j.group_key, j.attempt, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-    ) r
+    from _lane_heads(queue_id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) r
     left join lateral (
       select i.since
       from suspect i
@@ -56,6 +40,7 @@ begin
         and (r.turn is null or r.turn = _turn_holds_slot())
       offset 0
     ) s on true
+    where r.ready
   loop
     if ready.since is not null then
       ctids := ctids || ready.ctid;
@@ -83,7 +68,7 @@ begin
     stamp := _register_job_lanes(ids[1:in_front]);
     update job j
     set run_at = stamp + delays[array_position(ids, j.id)],
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+      resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
       perform _record_progress(queue_id);

@@ -60,7 +60,7 @@ begin
     ) s on true
     where j.id = any (job_ids)
     order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
+      _group_position(j), j.id
   loop
     -- The later jobs of a group are released with its suspect, which preserves their order.
     in_group := case when claimed.group_key is not null

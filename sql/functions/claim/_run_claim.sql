@@ -72,18 +72,13 @@ begin
       -- since the statement's snapshot is left for the next claim.
       where j.ctid = any (array(
         select ready.ctid
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc  -- Each priority has a lane. The highest comes first.
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        from _lane_heads(target.id, clock) lane
         cross join lateral (
           select r.ctid from job r
           where r.lane_id = lane.id
             and r.lane_id > 0  -- The predicate of the index job_claim.
             -- Starting at the watermark skips the index entries of finished jobs.
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and (r.run_at, r.id) >= (coalesce(lane.head, '-infinity'), coalesce(lane.head_id, 0))
             and r.run_at <= clock
             -- test point: claim lease check
             and r.lease_until is null  -- Maintenance recovers expired leases.

@@ -99,8 +99,8 @@ begin
           limit n - cardinality(chosen.free)
         ))
       returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
+        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
+        j.lease_until, j.last_error, j.parent_id, j.children
     )
     select
       c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
@@ -109,7 +109,7 @@ begin
         case when c.settings = target.version then target.max_attempts
           else (select q.max_attempts from queue q where q.version = c.settings) end),
       _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      case when c.attempt > 1 then c.run_at else c.group_position end,
       c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
       nullif(c.children, 0)
     from claimed c
@@ -121,9 +121,9 @@ begin
     -- have a lower priority, or a later run_at from an unpark or a retry.
     window earlier_in_group as (
       partition by c.group_key collate "C", case when c.group_key is null then c.id end
-      order by coalesce(c.resume_at, c.run_at), c.id)
+      order by c.group_position, c.id)
     order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
-      coalesce(c.resume_at, c.run_at), c.id;
+      c.group_position, c.id;
     get diagnostics taken = row_count;
 
     -- 3. Apply the pauses and rates of the groups, if the queue has any.

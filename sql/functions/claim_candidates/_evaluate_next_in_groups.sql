@@ -24,19 +24,10 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
-        state (turn, since)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
       cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) >= state.since
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
+        select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) w
+        where w.run_at <= clock
         limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated

@@ -30,24 +30,9 @@ begin
     select array_agg(r.id order by lane.id desc, r.run_at, r.id) filter (where r.unevaluated),
       count(*) filter (where not r.unevaluated)
     into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_next_in_lanes.queue_id)
-        and _last_lane(_evaluate_next_in_lanes.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) lane
     cross join lateral (
-      select j.id, j.run_at,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
+      select * from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j where j.ready
       limit reach
     ) r;
     if candidates is not null then

@@ -30,16 +30,10 @@ declare
             and j.turn > _turn_holds_slot()
             -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
-          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+          order by j.turn desc, _group_position(j) desc, j.id desc
           offset 0)
         -- It has no slot holder.
-        and not exists (
-          select from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-          offset 0)
+        and not exists (select from _holders_in_group(target.id, g.key, tail) offset 0)
         -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
         -- if no group of the queue is blocked.
         and not exists (
@@ -51,17 +45,11 @@ declare
           offset 0)
       then (
         -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
-        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_queued()
-          and coalesce(j.resume_at, j.run_at) >= tail
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
+        select case when not w.unevaluated then w.ctid end
+        from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+        where w.run_at <= clock
           -- An expired job keeps its position only if its death will block the group.
-          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-        order by coalesce(j.resume_at, j.run_at), j.id
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
         limit 1
       ) end
     from unnest(groups) g (key));

@@ -24,12 +24,8 @@ declare
   can_start boolean := false;
 begin
   if target.group_limit < unlimited() and exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, key, tail) h
+      where h.lease_until is not null or h.run_at > clock
       offset target.group_limit - 1)
     or exists (
       select from dead_job d

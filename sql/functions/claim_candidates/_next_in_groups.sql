@@ -39,17 +39,13 @@ declare
           as free
       from (
         (
-          select j.ctid, j.lease_until is null as unleased, 1 as slots
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-            -- A group with unlimited slots needs no count, and can have many holders. Read only
-            -- those without a lease that have been due longest.
-            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (j.lease_until is null or target.group_limit < unlimited())
-          order by j.run_at
+          select h.ctid, h.lease_until is null as unleased, 1 as slots
+          from _holders_in_group(target.id, g.key, tail) h
+          -- A group with unlimited slots needs no count, and can have many holders. Read only
+          -- those without a lease that have been due longest.
+          where h.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (h.lease_until is null or target.group_limit < unlimited())
+          order by h.run_at
           limit case target.group_limit
             when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
@@ -69,13 +65,14 @@ declare
       from (
         select candidate.ctid, candidate.ready,
           bool_or(candidate.stops) over (
-            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+            order by candidate.started desc, candidate.group_position, candidate.id
+            rows unbounded preceding
           ) as stopped
         from (
           (
             -- Holders between attempts. One that is not ready keeps only its own slot.
             select j.ctid, j.id, _has_started(j.token) as started,
-              coalesce(j.resume_at, j.run_at) as due,
+              _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
@@ -85,59 +82,42 @@ declare
           (
             -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
             -- overtake it.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_queued()
-              and coalesce(j.resume_at, j.run_at) >= tail
-              and coalesce(j.resume_at, j.run_at) <= clock
-              and j.run_at <= clock
+            select w.ctid, w.id, w.started, w.group_position,
+              not w.unevaluated and (w.expires_at <= clock) is not true as ready,
+              w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_queued(), tail, clock) w
+            where w.run_at <= clock
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
             -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
-            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
-            -- unparked for a time after `clock` stops the group until then.
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock
-                and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true as ready,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_unparked()
-              and least(j.resume_at, j.run_at) <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+            -- Unparked jobs. One that was unparked for a time after `clock` stops the group until
+            -- then.
+            select w.ctid, w.id, w.started, w.group_position,
+              w.run_at <= clock and not w.unevaluated
+                and (w.expires_at <= clock) is not true as ready,
+              w.run_at > clock or w.unevaluated as stops
+            from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
+            where least(w.group_position, w.run_at) <= clock
+              and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
             -- Jobs that are parked for a slot. They must be unparked before a later job runs.
-            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
-              false as ready, true as stops
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_parked_group()
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
+            select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
+            from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
+            where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
         ) candidate
         -- 3. Give the free slots to the first candidates. Started jobs come first, because other
         -- jobs may wait for them. A batch needs only one free slot.
-        order by candidate.started desc, candidate.due, candidate.id
+        order by candidate.started desc, candidate.group_position, candidate.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other

@@ -60,27 +60,12 @@ begin
   unevaluated := array[]::bigint[];
   skipped_jobs := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
+    select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+      j.lease_until is not null as runs, j.unevaluated
+    from _lane_heads(target.id, clock) l
+    cross join _due_in_lane(l.id, l.head, l.head_id, clock) j
+    where (j.expires_at is null or j.expires_at > clock)
+      and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
   loop
     if ready.runs then
       if limited then

@@ -42,13 +42,8 @@ begin
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail
+    from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
     foreach rotating in array array[true, false] loop
@@ -57,16 +52,9 @@ begin
         array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
       into front
       from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
+        select j.ctid, j.group_key, j.group_key is null and not j.unevaluated as free
+        from _due_in_lane(lane.id, lane.head, lane.head_id, clock) j
+        where j.ready
         limit case when rotating then n - cardinality(candidates) else 1000 end
       ) r;
       exit when front.jobs = 0;

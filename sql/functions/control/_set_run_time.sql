@@ -21,7 +21,7 @@ as $$
 declare
   stamp constant timestamptz := _register_producer(subject.lane_id);
   due constant timestamptz := greatest(wanted, stamp);
-  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
+  old_position constant timestamptz := _group_position(subject);
   lifetime interval;
   times record;
   items loose_end[];

@@ -42,7 +42,7 @@ begin
     update job j
     set lane_id = lane,
       run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+      resume_at = case when j.turn = _turn_queued() then _group_position(j)
         else j.resume_at end,
       turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
         else j.turn end,

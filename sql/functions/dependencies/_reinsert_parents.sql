@@ -22,7 +22,7 @@ begin
   foreach parent in array parents loop
     items := items
       || _cleanup_item(parent.id, parent.lane_id, null, parent.group_key, parent.awaited);
-    parent.resume_at := coalesce(parent.resume_at, parent.run_at);
+    parent.resume_at := _group_position(parent);
     parent.run_at := _register_producer(parent.lane_id);
     parent.turn := _turn_unparked();
     parent.linked := true;

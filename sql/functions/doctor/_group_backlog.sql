@@ -14,39 +14,18 @@ returns table (since timestamptz)
 language sql
 stable
 as $$
-  select w.since
-  from (
-    values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')
-  ) state (turn, since)
+  select w.group_position
+  from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
   cross join lateral (
-    select x.since
-    from (
-      select j.id, j.run_at, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) limit n + 100) x
     where state.turn = _turn_parked_group() or x.run_at <= clock
       or (select * from _is_postponed(queue_id, key, x.run_at, x.id))
     limit n
   ) w
   union all (
-    select x.since
-    from (
-      select j.id, j.run_at, j.lease_until, coalesce(j.resume_at, j.run_at) as since
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-      limit n + 100
-    ) x
+    select x.group_position
+    from (select * from _holders_in_group(queue_id, key, tail) limit n + 100) x
     where x.lease_until is null
       and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
     limit n)

@@ -39,9 +39,8 @@ begin
     from (
       select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key = g.key collate "C"
-        and j.turn = _turn_holds_slot()
-      limit 10
+      where j.id = any (array(
+        select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
     order by 2 desc nulls first

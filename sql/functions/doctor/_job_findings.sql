@@ -43,9 +43,7 @@ begin
         select from job j
         where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
         union all
-        select from job j
-        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
-          and j.lease_until is null
+        select from _holders_in_group(q.id, g.key, '-infinity') h where h.lease_until is null
         limit 1000
       ) behind
       limit 1000

@@ -20,26 +20,18 @@ declare
       and o.value = '"round_robin"');
   ahead constant bigint[] := array(
     select r.id
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between subject.lane_id and _last_lane(_queue_of(subject.lane_id))
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(_queue_of(subject.lane_id), clock) l
     cross join lateral (
       select j.id, j.run_at
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= case when lane.id = subject.lane_id then subject.run_at else clock end
-        and j.lease_until is null
-      order by j.run_at, j.id
+      from _due_in_lane(
+        l.id, l.head, l.head_id,
+        case when l.id = subject.lane_id then subject.run_at else clock end) j
+      where j.lease_until is null
       limit 1000
     ) r
-    where lane.id > subject.lane_id
-      or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id)
+    where l.id >= subject.lane_id
+      and (l.id > subject.lane_id
+        or not rotating and (r.run_at, r.id) < (subject.run_at, subject.id))
     limit 1000);
 begin
   return query select case when ahead = '{}' then 'ready' else 'backlog' end,

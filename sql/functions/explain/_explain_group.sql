@@ -51,48 +51,35 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
-        coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key = subject.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until is not null or j.run_at > clock
-          or not _needs_evaluation(j.linked, j.children)
-          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      select h.id, h.lease_until is not null as leased, h.started, h.group_position
+      from _holders_in_group(target.id, subject.group_key, tail) h
+      where h.lease_until is not null or h.run_at > clock or not h.unevaluated
+        or not exists (
+          select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
+          offset 0)
       union all
-      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
-      select first.id, false,
-        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
-      from (
-        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-          (_turn_parked_group(), '-infinity')
-      ) state (turn, since)
+      -- The first jobs in each other state.
+      select first.id, false, first.started and state.turn <> _turn_parked_group(),
+        first.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
-        select x.id, x.token, x.due
+        select w.*
         from (
-          select j.*, coalesce(j.resume_at, j.run_at) as due
-          from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = subject.group_key
-            and j.turn = state.turn
-            and j.turn <> _turn_holds_slot()
-            and coalesce(j.resume_at, j.run_at) between state.since and clock
-          order by due, j.id
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
           -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
-        ) x
+        ) w
         -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
         -- its death will block the group.
-        where (x.turn <> _turn_queued() or x.run_at <= clock)
-          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
-          and (not _needs_evaluation(x.linked, x.children)
-            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        where (state.turn <> _turn_queued() or w.run_at <= clock)
+          and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
         limit limits.slots
       ) first
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
+    order by candidate.leased desc, candidate.started desc, candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.

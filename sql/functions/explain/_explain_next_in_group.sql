@@ -21,35 +21,24 @@ begin
   select x.id into subject
   from (
     (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at >= tail
-        and (j.lease_until > clock) is not true
+      select h.id, _turn_holds_slot() as turn, h.run_at, h.group_position, h.unevaluated
+      from _holders_in_group(queue_id, key, tail) h
+      where (h.lease_until > clock) is not true
       limit 1000
     )
     union all
-    select first.*
+    select w.id, state.turn, w.run_at, w.group_position, w.unevaluated
     from unnest(array[
       _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
     ]) state (turn)
     cross join lateral (
-      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1000
-    ) first
+      select * from _waiting_in_group(queue_id, key, state.turn, '-infinity', 'infinity') limit 1000
+    ) w
   ) x
   -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
   -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
-    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+    x.unevaluated, x.group_position, x.id
   limit 1;
 
   -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass

@@ -16,18 +16,13 @@ stable
 as $$
   select count(*), count(*) filter (where x.lease_until > clock)
   from (
-    select j.lease_until
-    from job j
-    where _queue_of(j.lane_id) = queue_id
-      and j.group_key = key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= tail
+    select h.lease_until from _holders_in_group(queue_id, key, tail) h
     union all
     (
       select null::timestamptz
       from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn <> _turn_holds_slot()
-      order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+      order by j.turn desc, _group_position(j) desc, j.id desc
     )
     limit n
   ) x

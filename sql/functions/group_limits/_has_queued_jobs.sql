@@ -17,9 +17,9 @@ begin
     where _queue_of(j.lane_id) = queue_id
       and j.group_key = key
       and j.turn = _turn_queued()
-      and coalesce(j.resume_at, j.run_at) between _queue_tail(queue_id, clock) and clock
+      and _group_position(j) between _queue_tail(queue_id, clock) and clock
       and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0);
 end
 $$;

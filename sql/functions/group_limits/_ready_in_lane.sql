@@ -30,12 +30,8 @@ begin
     select x.group_key, count(*) as jobs, min(x.since) as since
     from (
       select j.group_key, coalesce(j.lease_until, j.run_at) as since
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-        and (j.lease_until is null or j.lease_until <= clock)
-      order by j.run_at, j.id
+      from _due_in_lane(lane, tail, null, clock) j
+      where j.lease_until is null or j.lease_until <= clock
       limit n
     ) x
     group by x.group_key

@@ -25,36 +25,23 @@ begin
     -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
-    from (select distinct l.id from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
-    left join _watermark(lane.id) m on m.head <= clock
+    from _lane_heads(target.id, clock) l
     cross join lateral (
-      select lane.id as lane_id, j.run_at, j.group_key, j.turn
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select * from _due_in_lane(l.id, l.head, l.head_id, clock) j where j.lease_until is null
       limit n
     ) r
     -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
-    order by max(r.lane_id) desc, min(r.run_at)
+    order by max(l.id) desc, min(r.run_at)
   ) g
   -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
     -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = g.key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      select from _holders_in_group(target.id, g.key, tail) h
+      where g.needs_slot or h.lease_until is not null or h.run_at > clock
       offset 0)
     -- A dead job can block a group that has no holder.
     or exists (
@@ -62,12 +49,7 @@ begin
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
     -- A parked job stops the later jobs of its group, even if a slot is free.
-    or g.needs_slot and exists (
-      select from job w
-      where _queue_of(w.lane_id) = target.id
-        and w.group_key = g.key
-        and w.turn = _turn_parked_group()
-      offset 0)
+    or g.needs_slot and (select * from _has_parked_jobs(target.id, g.key))
   limit _max_groups_per_scan();
 end
 $$;

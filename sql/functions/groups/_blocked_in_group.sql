@@ -19,16 +19,12 @@ begin
   return exists (
     select
     from (
-      select j.id, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
-        and j.group_key = holder.group_key
-        and j.turn = _turn_holds_slot()
-        and j.run_at > clock
+      select * from _holders_in_group(_queue_of(holder.lane_id), holder.group_key, clock) j
+      where j.run_at > clock
       order by j.run_at
       limit _holder_lookahead()
     ) h
-    where (h.due, h.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)
+    where (h.group_position, h.id) < (_group_position(holder), holder.id)
   ) or exists (
     select from dead_job d
     where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks

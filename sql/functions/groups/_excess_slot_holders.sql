@@ -14,9 +14,9 @@ begin
     select x.id
     from (
       select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as idx,
+        row_number() over (order by _group_position(j), j.id) as idx,
         count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as running_from_here
+          over (order by _group_position(j) desc, j.id desc) as running_from_here
       from job j
       where j.id = any (holders)
     ) x

@@ -20,38 +20,29 @@ as $$
 declare
   first record;
 begin
-  select l.id, l.xmax into first
-  from (
-    (
-      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = _turn_holds_slot()
-        and j.run_at between tail and clock
-        and j.lease_until is null
-      order by j.run_at
-      limit _holder_lookahead()
-    )
-    union all
-    select x.id, x.xmax, false, x.due
-    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
-      (_turn_parked_group(), '-infinity')) state (turn, since)
-    cross join lateral (
-      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and (j.run_at <= clock or j.turn = _turn_parked_group())
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit 1
-    ) x
-  ) l
-  order by l.holds_slot desc, l.due, l.id
-  limit 1;
+  select j.id, j.xmax into first
+  from job j
+  where j.ctid = (
+    select l.ctid
+    from (
+      (
+        select h.ctid, h.id, true as holds_slot, h.group_position
+        from _holders_in_group(queue_id, key, tail) h
+        where h.run_at <= clock and h.lease_until is null
+        order by h.run_at
+        limit _holder_lookahead()
+      )
+      union all
+      select x.ctid, x.id, false, x.group_position
+      from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
+      cross join lateral (
+        select * from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+        where w.run_at <= clock or state.turn = _turn_parked_group()
+        limit 1
+      ) x
+    ) l
+    order by l.holds_slot desc, l.group_position, l.id
+    limit 1);
   -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;

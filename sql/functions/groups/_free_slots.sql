@@ -32,38 +32,26 @@ begin
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock);
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock));
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
   with first_unparked as (
-    select coalesce(j.resume_at, j.run_at) as due, j.id
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-    order by coalesce(j.resume_at, j.run_at), j.id
+    select w.group_position, w.id
+    from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
+    where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select coalesce(p.resume_at, p.run_at) as due, p.id
-    from job p
-    where _queue_of(p.lane_id) = target.id
-      and p.group_key = _free_slots.group_key
-      and p.turn = _turn_parked_group()
-      and (p.expires_at is null or p.expires_at > clock)
-    order by coalesce(p.resume_at, p.run_at), p.id
+    select w.group_position, w.id
+    from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+    where w.expires_at is null or w.expires_at > clock
     limit 1
   )
   select count(*) into unparked
   from first_unparked u
   -- A job that follows a parked one takes no slot, because it cannot start first. That happens
   -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.due, u.id) > (select f.due, f.id from first_parked f)) is not true;
+  where ((u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;

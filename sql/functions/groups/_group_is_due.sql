@@ -18,17 +18,10 @@ as $$
 begin
   return exists (
     select
-    from (values (_turn_unparked(), '-infinity'), (_turn_queued(), tail)) state (turn, since)
+    from (values (_turn_unparked()), (_turn_queued())) state (turn)
     where (
-      select j.lane_id = lane
-      from job j
-      where _queue_of(j.lane_id) = queue_id
-        and j.group_key = key
-        and j.turn = state.turn
-        and j.turn <> _turn_holds_slot()
-        and coalesce(j.resume_at, j.run_at) between state.since and clock
-        and j.run_at <= clock
-      order by coalesce(j.resume_at, j.run_at), j.id
+      select w.lane_id = lane from _waiting_in_group(queue_id, key, state.turn, tail, clock) w
+      where w.run_at <= clock
       limit 1));
 end
 $$;

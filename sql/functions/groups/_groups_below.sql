@@ -62,12 +62,8 @@ as $$
     -- The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-          and (h.lease_until is not null or h.run_at > clock)
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.lease_until is not null or h.run_at > clock
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s
@@ -76,11 +72,8 @@ as $$
     -- queued or unparked job.
     and (g.due
       or g.has_holder and exists (
-        select from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at between tail and clock
+        select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
+        where h.run_at <= clock
           and h.lease_until is null
           -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane

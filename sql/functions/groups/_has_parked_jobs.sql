@@ -10,6 +10,6 @@ as $$
   select exists (
     select from job j
     where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn = _turn_parked_group()
-    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    order by _group_position(j) desc, j.id desc
     offset 0)
 $$;

@@ -78,7 +78,7 @@ begin
           and j.group_key = key
           and j.turn = _turn_parked_group()
           and (j.expires_at is null or j.expires_at > clock)
-        order by coalesce(j.resume_at, j.run_at), j.id
+        order by _group_position(j), j.id
         limit 1
         for update skip locked);
     elsif not had_parked then
@@ -92,7 +92,7 @@ begin
       least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
     -- test point: postpone group
     update job j
-    set resume_at = coalesce(j.resume_at, j.run_at),
+    set resume_at = _group_position(j),
       run_at = until,
       turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
       awaited = true

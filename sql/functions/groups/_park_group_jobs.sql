@@ -23,18 +23,18 @@ as $$
 begin
   -- test point: park group jobs
   update job j
-  set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
+  set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
   where j.id = any (array(
       select x.id
       from job x
       where _queue_of(x.lane_id) = target.id
         and x.group_key = key
         and x.turn = _turn_queued()
-        and coalesce(x.resume_at, x.run_at) >= tail
-        and coalesce(x.resume_at, x.run_at) <= clock
+        and _group_position(x) >= tail
+        and _group_position(x) <= clock
         and x.run_at <= clock
         and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
+      order by _group_position(x), x.id
       limit n
       for update skip locked
     ) || array(
@@ -45,7 +45,7 @@ begin
         and x.turn = _turn_unparked()
         and x.run_at <= clock
         and x.lease_until is null
-      order by coalesce(x.resume_at, x.run_at), x.id
+      order by _group_position(x), x.id
       limit n
       for update skip locked
     ) || array(

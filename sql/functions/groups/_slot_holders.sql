@@ -14,12 +14,6 @@ as $$
 declare
   tail constant timestamptz := _queue_tail(queue_id, clock);
 begin
-  return array(
-    select h.id
-    from job h
-    where _queue_of(h.lane_id) = queue_id
-      and h.group_key = key
-      and h.turn = _turn_holds_slot()
-      and h.run_at >= tail);
+  return array(select h.id from _holders_in_group(queue_id, key, tail) h);
 end
 $$;

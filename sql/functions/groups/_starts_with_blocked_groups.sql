@@ -25,21 +25,10 @@ begin
       select first_jobs.key, count(*) as jobs, sum(count(*)) over () as all_jobs
       from (
         select due.group_key collate "C" as key
-        from (
-          select distinct l.id from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
+        from _lane_heads(target.id, clock) l
         cross join lateral (
-          select j.group_key
-          from job j
-          where j.lane_id = lane.id
-            and j.lane_id > 0
-            and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and j.run_at <= clock
-            and j.lease_until is null
-          order by j.run_at, j.id
+          select j.group_key from _due_in_lane(l.id, l.head, l.head_id, clock) j
+          where j.lease_until is null
           limit examined_jobs
         ) due
         limit examined_jobs

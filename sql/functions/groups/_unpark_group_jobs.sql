@@ -56,7 +56,7 @@ begin
         and j.turn = _turn_parked_group()
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
-      order by coalesce(j.resume_at, j.run_at), j.id
+      order by _group_position(j), j.id
       limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
       for no key update skip locked
     ) x

@@ -68,7 +68,7 @@ begin
         stored.worker := null;
       end if;
       if stored.turn is not null and stored.run_at < earliest then
-        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.resume_at := _group_position(stored);
         stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
           else stored.turn end;
         stored.awaited := true;

@@ -9,4 +9,4 @@ returns timestamptz
 language sql
 stable
 return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
-  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
+  then _own_run_at(j) else _group_position(j) end;

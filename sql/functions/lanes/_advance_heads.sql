@@ -42,12 +42,7 @@ begin
         or j.expires_at <= clock
         -- The job at the head has ended. A single consumer has nothing running when it claims.
         or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
+      from _due_in_lane(l.id, m.head, m.head_id, clock) j
       limit 1
     ) first_job on true
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)

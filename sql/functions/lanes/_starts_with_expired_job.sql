@@ -11,20 +11,12 @@ as $$
 begin
   return exists (
     select
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
+    from _lane_heads(queue_id, clock) l
     cross join lateral (
-      select j.expires_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-      order by j.run_at, j.id
+      select j.expires_at from _due_in_lane(l.id, l.head, l.head_id, clock) j
+      where j.lease_until is null
       limit 1
     ) first_job
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and first_job.expires_at <= clock);
+    where first_job.expires_at <= clock);
 end
 $$;

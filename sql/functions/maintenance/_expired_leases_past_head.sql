@@ -21,17 +21,7 @@ declare
   -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
-    from (
-      select j.id, j.lease_until
-      from job j
-      where j.lane_id = _expired_leases_past_head.lane_id
-        and j.lane_id > 0
-        and (j.run_at, j.id)
-          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit n
-    ) x
+    from (select * from _due_in_lane(lane_id, head, head_id, clock) limit n) x
     where x.lease_until <= clock);
 begin
   -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of

@@ -25,12 +25,7 @@ begin
   -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
   select count(*) <= 1 + _max_drained_lanes() and not bool_or(
     (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-      select from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-        and j.run_at <= to_timestamp(clock)
-      offset 0))
+      select from _due_in_lane(l.id, m.tail, m.tail_id, to_timestamp(clock))))
   into lanes_idle
   from lane l
   left join _watermark(l.id) m on m.head <= to_timestamp(clock)

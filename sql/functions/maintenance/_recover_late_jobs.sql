@@ -2,7 +2,7 @@
 -- committed below the heads of a queue, and returns their number.
 --
 -- Locks:  as _bucket_is_free; the rows of passed_producer and of the jobs (SKIP LOCKED); as
---         _requeue_swept_jobs.
+--         _requeue_late_jobs.
 -- Notes:  _sweep_lane finds these jobs too, but it starts at the tail and pauses after a slow
 --         search. This search starts at the producer's bucket and is not repeated, so it needs no
 --         pause.
@@ -52,7 +52,7 @@ begin
       limit n - total
       for update skip locked);
     if late <> '{}' then
-      perform _requeue_swept_jobs(lane.id, null, late, null, null);
+      perform _requeue_late_jobs(lane.id, late);
       total := total + cardinality(late);
     end if;
     -- At the limit, the rows stay for the next call.

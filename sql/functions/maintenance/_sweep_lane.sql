@@ -1,7 +1,7 @@
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _move_recovery_cursor, _cancel_superseded,
---         _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
+--         _dead_letter_jobs, _recover_leases, _requeue_late_jobs and _advance_tail.
 -- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
@@ -72,7 +72,8 @@ begin
   -- _expiry_errors returns the errors in id order.
   if locked.retryable is not null or locked.exhausted is not null then
     refunded := array(
-      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token));
+      select j.id from job j where j.id = any (locked.retryable) and _is_refunded(j.id, j.token)
+      order by j.id);
     failed := array(
       select unnest(locked.retryable || locked.exhausted) except select unnest(refunded)
       order by 1);
@@ -92,8 +93,11 @@ begin
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
   late := coalesce(cardinality(locked.late), 0)::bigint;
-  if recovered + late > 0 then
-    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
+  if recovered > 0 then
+    perform _recover_leases(locked.retryable, failed, errors, refunded);
+  end if;
+  if late > 0 then
+    perform _requeue_late_jobs(lane_id, locked.late);
   end if;
   if refunded <> '{}' then
     -- As in release_many, this follows the refund, because it reads the number of attempts.

@@ -1,8 +1,7 @@
 -- release_many: releases several jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _register_job_lanes and _cancel_superseded.
+-- Locks:  the job rows, in id order; as _end_leases and _cancel_superseded.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
--- Notes:  Only attempt is decremented. The fencing token must never decrease.
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -23,9 +22,8 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  stamp timestamptz;
-  done bigint[];
-  has_keys boolean;
+  held record;
+  released bigint[];
   cancelled bigint[];
 begin
   if _is_open_to_public() then
@@ -47,41 +45,30 @@ begin
     return;
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = _batch_clock(stamp)
-        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
-      attempt = j.attempt - 1,
-      lease_until = null,
-      -- A job in a group keeps its position and its slot.
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case
-        when j.turn is not null then _turn_holds_slot()
-        -- A parent that a wait woke early has children = 0. If its children have ended since, the
-        -- next claim must evaluate it again, so that its handler learns of them.
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null
+  select array_agg(x.id) as ids, array_agg(x.delay) as delays,
+    bool_or(x.dedup_key is not null) as has_keys
+  into held
+  from (
+    select j.id, j.dedup_key, delays[_input_index(j.id, batch.ids, batch.indexes)] as delay
+    from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
-    returning j.id, j.dedup_key
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'), bool_or(u.dedup_key is not null)
-  into done, has_keys
-  from updated u;
-  if has_keys then
-    cancelled := _cancel_superseded(done, null);
+    order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
+    for no key update
+  ) x;
+  released := _end_leases(held.ids, held.delays, null, refund => true);
+  if held.has_keys then
+    cancelled := _cancel_superseded(released, null);
   end if;
-  perform _notify_job_queues(done);
+  perform _notify_job_queues(released);
 
   return query
   select u.ordinal, u.job_id,
     case
       when u.job_id = any (cancelled) then 'cancelled'
-      when _is_in_sorted(u.job_id, done) then 'released'
+      when _is_in_sorted(u.job_id, released) then 'released'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);

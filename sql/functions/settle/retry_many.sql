@@ -1,6 +1,6 @@
 -- retry_many: retries several failed jobs and returns an outcome for each.
 --
--- Locks:  the job rows, in id order; as _fail_attempts and _register_job_lanes.
+-- Locks:  as _settle_failures.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
 create or replace function retry_many(
   job_ids bigint[],
@@ -13,59 +13,17 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  failed record;
-  retried bigint[];
 begin
   if _is_open_to_public() then
     perform _check_caller('retry_many');
   end if;
-  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
-  batch := _sort_batch(job_ids);
-
-  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
-  -- all jobs are first locked in id order.
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from retry_many(job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  -- Lock all jobs, record their errors, and end those that get no further attempt. If the next
-  -- stage locked its own jobs, it could deadlock with heartbeat_many.
-  failed := _fail_attempts(batch.ids, batch.indexes, tokens, errors, clock);
-
-  -- Schedule the jobs that remain, and notify idle consumers.
-  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
-  perform _notify_job_queues(retried);
-
-  -- Report the outcomes in input order.
   return query
-  select u.ordinal, u.job_id,
-    case
-      when _is_in_sorted(u.job_id, retried) then 'retried'
-      when u.job_id = any (failed.dead) then 'dead'
-      when u.job_id = any (failed.cancelled) then 'cancelled'
-      else _lost_or_gone(u.job_id)
-    end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
+  select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids),
+    unnest(_settle_failures(job_ids, tokens, errors, delays, is_final => false));
 end
 $$;
 

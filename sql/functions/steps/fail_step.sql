@@ -102,16 +102,7 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _backoff(
-    attempts,
-    coalesce(held.retry_backoff, q.retry_backoff),
-    coalesce(held.retry_factor, q.retry_factor),
-    coalesce(held.retry_delay, q.retry_delay),
-    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
-    coalesce(held.retry_jitter, q.retry_jitter))
-  into delay
-  from queue q
-  where q.version = held.settings;
+  select _job_backoff(held, q, attempts) into delay from queue q where q.version = held.settings;
 end
 $$;
 

@@ -11,13 +11,8 @@ as $$
   from _queue_lanes(queue_id, clock) l
   cross join lateral (
     select coalesce(j.lease_until, j.run_at) as since
-    from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (l.tail, l.tail_id)
-      and j.run_at <= clock
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
+    from _due_in_lane(l.id, l.tail, l.tail_id, clock) j
+    where j.lease_until is null or j.lease_until <= clock
     limit n
   ) ready
 $$;

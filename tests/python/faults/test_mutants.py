@@ -29,7 +29,7 @@ KILLERS = {
     "promote/comparison/j.run_at < 'infinity'": (
         "races/test_interleavings.py::test_races_on_an_unclaimed_job[suspend-commits-promote]"
     ),
-    "_requeue_swept_jobs/call/_register_producer(lane_id)": (
+    "_requeue_late_jobs/call/_register_producer(lane_id)": (
         "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
         "[given11-count(*) from sweep()-1]"
     ),

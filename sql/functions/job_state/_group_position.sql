@@ -1,0 +1,9 @@
+-- _group_position: returns the time that orders a job within its group. The id breaks ties.
+--
+-- Notes:  A job keeps its position when it is parked, unparked, retried or released. Those change
+--         run_at, and save the position in resume_at. The index job_line has the same expression.
+create or replace function _group_position(j job)
+returns timestamptz
+language sql
+immutable
+return coalesce(j.resume_at, j.run_at);

@@ -1,0 +1,68 @@
+-- _end_leases: ends the leases of jobs that will run again, and returns their ids in ascending
+-- order. Every retry, release and recovery of an expired lease does so here.
+--
+-- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
+-- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
+--         delays and errors parallel ids. A null error keeps the job's last one.
+--         With `refund`, the lease uses no attempt, and a null delay means none. Otherwise the
+--         attempt has failed, and a null delay means the job's backoff.
+--         `expired` means that a sweep ends the leases, instead of their consumer.
+create or replace function _end_leases(
+  ids bigint[],
+  delays interval[],
+  errors text[],
+  refund boolean,
+  expired boolean default false
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a job without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  ended bigint[];
+  woken_parents bigint[];
+begin
+  with updated as (
+    update job j
+    set lease_until = null,
+      worker = null,
+      -- The token is not refunded, because a fencing token must never decrease.
+      attempt = j.attempt - refund::integer,
+      last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
+      run_at = _batch_clock(stamp) + coalesce(
+        _fixed_interval(delays[width_bucket(j.id, ids)]),
+        case when refund then interval '0' end,
+        (select _job_backoff(j, q, j.attempt) from queue q where q.version = j.settings)),
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then _group_position(j) end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
+      -- Jobs of its group may have been parked behind it while its lease was expired.
+      awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
+    where j.id = any (ids)
+    returning j.id, j.children
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where u.children = 0)
+  into ended, woken_parents
+  from updated u;
+
+  -- A parent that a wait woke early has children = 0. If its children have ended since, the next
+  -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
+  -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
+  if woken_parents is not null and (refund or not expired) then
+    update job j
+    set children = null, turn = coalesce(j.turn, _turn_queued())
+    where j.id = any (woken_parents)
+      and exists (select from link l where l.job_id = j.id and l.child offset 0)
+      and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
+  end if;
+  return ended;
+end
+$$;
