@@ -469,9 +469,9 @@ set local pgq_install.added_functions = '{
 "_locks_left()", "_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
 "_longest_retry_delay(double precision)", "_lost_or_gone(bigint)", "_lost_race(queue)",
 "_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
-"_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
-"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_pausing(bigint)",
-"_maintenance_is_unfinished(bigint)",
+"_maintain_for_claim(bigint)", "_maintain_if_due(bigint)", "_maintenance_failed_at(bigint)",
+"_maintenance_interval()", "_maintenance_is_due(bigint,timestamp with time zone)",
+"_maintenance_is_pausing(bigint)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
 "_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
 "_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
@@ -636,7 +636,8 @@ set local pgq_install.added_functions = '{
 "_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
 "_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
 "_sweep_queues(bigint[],integer)", "_sweep_retry_states(integer)", "_sweep_run_limits(integer)",
-"_sweep_second(double precision)", "_sweep_side_rows(integer)", "_sweep_step_failures(integer)",
+"_sweep_second(double precision)", "_sweep_side_rows(integer)",
+"_sweep_side_table(regclass,integer,interval,boolean,name)", "_sweep_step_failures(integer)",
 "_sweep_steps(integer)", "_sweep_stopped_attempts(integer)", "_sweep_stopping_leases(integer)",
 "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
 "_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
@@ -1640,7 +1641,7 @@ comment on column job_wait.abandoned is
 -- step_failure: the failed attempts of steps that have their own max_attempts.
 --
 -- A step that succeeds later keeps its row. Neither claims nor acks read this table:
--- _sweep_step_failures deletes the rows of a job after the job.
+-- _sweep_side_rows deletes the rows of a job after the job.
 create table step_failure (
   job_id bigint not null,
   token bigint not null default 0,
@@ -1665,7 +1666,7 @@ comment on column step_failure.job_id is 'Id of the job.';
 comment on column step_failure.token is
   'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
 comment on column step_failure.failed_at is 'When the last attempt failed.';
-comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks for the job.';
+comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
 comment on column step_failure.depth is 'As in job_step.';
 comment on column step_failure.attempts is 'Number of failed attempts.';
 comment on column step_failure.max_attempts is 'The limit that the last attempt gave.';
@@ -1680,7 +1681,7 @@ comment on column step_failure.data is 'JSON value that the step has passed to i
 -- retry_state: the retries that a consumer counts itself, and what it needs to continue the job.
 --
 -- Such a consumer releases the job, so the retries use no attempt. Neither claims nor acks read
--- this table: _sweep_retry_states deletes the row of a job after the job.
+-- this table: _sweep_side_rows deletes the row of a job after the job.
 create table retry_state (
   job_id bigint primary key,
   sweep_at timestamptz not null,
@@ -1694,7 +1695,7 @@ create index retry_state_sweep on retry_state (sweep_at);
 comment on table retry_state is
   'Retries that use no attempt, including those of recently deleted jobs.';
 comment on column retry_state.job_id is 'Id of the job.';
-comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks for the job.';
+comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 comment on column retry_state.retries is 'Number of retries, as the consumer counts them.';
 comment on column retry_state.failures is
   'Number of the latest retries that had an error. A retry without one resets it to 0.';
@@ -2088,7 +2089,7 @@ comment on column dead_job.blocks is
 
 -- job_retention: the keep_dead of jobs that have their own.
 --
--- Ending a job does not touch its row, so that acks do no extra work: _sweep_job_retentions deletes
+-- Ending a job does not touch its row, so that acks do no extra work: _sweep_side_rows deletes
 -- it later. The job has the flag of _has_side_rows.
 create table job_retention (
   job_id bigint primary key,
@@ -2102,11 +2103,11 @@ comment on table job_retention is 'The option keep_dead, also of jobs that have 
 comment on column job_retention.job_id is 'Id of the job.';
 comment on column job_retention.keep_dead is
   'How long the job is kept once it is dead. The longest duration means forever.';
-comment on column job_retention.sweep_at is 'When _sweep_job_retentions next checks the row.';
+comment on column job_retention.sweep_at is 'When _sweep_side_rows next checks the row.';
 
 -- failure_hook: the option on_failure of jobs that have it.
 --
--- Ending a job does not touch its row, so that acks do no extra work: _sweep_failure_hooks deletes
+-- Ending a job does not touch its row, so that acks do no extra work: _sweep_side_rows deletes
 -- it later. The job has the flag of _has_side_rows.
 create table failure_hook (
   job_id bigint primary key,
@@ -2119,11 +2120,11 @@ create index failure_hook_sweep on failure_hook (sweep_at);
 comment on table failure_hook is 'The option on_failure, also of jobs that have just ended.';
 comment on column failure_hook.job_id is 'Id of the job.';
 comment on column failure_hook.on_failure is 'The queue and the settings of the follow-up job.';
-comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next checks the row.';
+comment on column failure_hook.sweep_at is 'When _sweep_side_rows next checks the row.';
 
 -- follow_up: one row for each death of a job with on_failure, for get_job_options and doctor.
 --
--- A second death adds a row, so that it never waits for a sweep. Only _sweep_follow_ups deletes
+-- A second death adds a row, so that it never waits for a sweep. Only _sweep_side_rows deletes
 -- rows. They are not exported, because the follow-up job need not be part of the export.
 create table follow_up (
   job_id bigint not null,
@@ -2142,7 +2143,7 @@ create index follow_up_lost on follow_up (died_at) where follow_up_id is null;
 comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
 comment on column follow_up.job_id is 'Id of the job that died.';
 comment on column follow_up.died_at is 'When the death was recorded.';
-comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the row.';
+comment on column follow_up.sweep_at is 'When _sweep_side_rows next checks the row.';
 comment on column follow_up.letter_id is 'Id of the job''s dead letter, or null.';
 comment on column follow_up.follow_up_id is
   'Id of the follow-up job, or null if its queue did not exist.';
@@ -2839,7 +2840,7 @@ comment on sequence last_sweep is
 
 -- sweep_cursor: the id of the queue after which the next sweep starts, or 0 to start a new pass
 -- over the queues. The value is negated if a task has reached its limit in the current pass.
--- Only _sweep_position and _set_sweep_position use this encoding.
+-- Only _select_queues_to_sweep and _advance_sweep_cursor use this encoding.
 --
 -- It is a sequence so that concurrent sweeps never wait for each other.
 create sequence sweep_cursor minvalue -9223372036854775807 start 0;
@@ -4740,6 +4741,7 @@ begin
     '_lock_named_predecessor(bigint,bigint)',
     '_lock_recoverable_jobs(bigint,mark,integer,integer,integer,timestamp with time zone)',
     '_lost_race(queue)',
+    '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
     '_max_maintenance_pause()',
@@ -4810,6 +4812,7 @@ begin
     '_starts_with_expired_job(bigint,timestamp with time zone)',
     '_sweep_discarded_jobs(integer)',
     '_sweep_pause_end(bigint)',
+    '_sweep_side_table(regclass,integer,interval,boolean,name)',
     '_sweep_stopped_attempts(integer)',
     '_trim_unswept_history(timestamp with time zone)',
     '_try_advice_lock(bigint)',
@@ -8822,7 +8825,8 @@ set search_path from current
 as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
-  longest constant double precision := _longest_retry_delay(seconds);
+  -- The retry_max_delay, in seconds, that _retry_settings would choose without other settings.
+  longest constant double precision := least(seconds / 8, 3600);
   chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
@@ -8830,7 +8834,8 @@ begin
   if num_nonnulls(r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay,
       r.retry_max_delay, r.retry_jitter) > 0
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
-    or not _has_retry_formula(seconds)
+    -- Below 80 seconds, the first delay is shorter than a second.
+    or seconds < 80 or seconds <> ceil(seconds)
   then
     chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
@@ -9890,17 +9895,6 @@ $$;
 
 comment on function _follow_up_request is 'Private: validates the option on_failure, and returns the request that it describes.';
 
--- _has_retry_formula: returns whether _retry_formula is exact for a retry_for.
---
--- Notes:  Below 80 seconds, the first delay is shorter than a second.
-create or replace function _has_retry_formula(seconds double precision)
-returns boolean
-language sql
-immutable
-return seconds >= 80 and seconds = ceil(seconds);
-
-comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
-
 -- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
 create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
 returns boolean
@@ -9980,16 +9974,6 @@ return array(select o.name from _known_options() o where 'jobs' = any (o.applies
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
--- _longest_retry_delay: returns the retry_max_delay, in seconds, that _retry_settings would choose
--- for a retry_for of `seconds` and no other setting.
-create or replace function _longest_retry_delay(seconds double precision)
-returns double precision
-language sql
-immutable
-return least(seconds / 8, 3600);
-
-comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
-
 -- _retry_for_option: returns the option retry_for, or null if there is none.
 --
 -- Raises: 22023.
@@ -10015,7 +9999,7 @@ $$;
 comment on function _retry_for_option is 'Private: returns the option retry_for, or null if there is none.';
 
 -- _retry_formula: returns the max_attempts that _retry_settings would choose for a retry_for of
--- `seconds` and no other setting. `longest` is the result of _longest_retry_delay.
+-- `seconds` and no other setting. `longest` is its retry_max_delay in seconds.
 --
 -- Notes:  The delays double from one second until they reach the longest one, which then repeats.
 --         Their sum must be 1.25 times retry_for, because the lowest jitter is 0.8.
@@ -10028,7 +10012,7 @@ return 1 -- The first attempt has no delay.
   -- The first n powers of two add up to 2 ^ n - 1.
   + ceil((seconds * 1.25 - (2 ^ _doublings(longest) - 1)) / longest)::integer;
 
-comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is the result of _longest_retry_delay.';
+comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
 
 -- _retry_settings: returns the retry settings of a call that has the option retry_for, with a value
 -- for each one that is null.
@@ -10135,14 +10119,15 @@ $$;
 
 comment on function _retry_settings is 'Private: returns the retry settings of a call that has the option retry_for, with a value for each one that is null.';
 
--- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
-create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
+-- _is_valid_content: returns whether _check_job would accept a payload and headers.
+create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql
 immutable
-return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
+return _fits(payload, max_payload) is true
+  and (jsonb_typeof(headers) = 'object' and _fits(headers, max_payload)) is not false;
 
-comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
+comment on function _is_valid_content is 'Private: returns whether _check_job would accept a payload and headers.';
 
 -- _is_plain_follow_up: returns whether the option on_failure is valid and has no settings, only the
 -- name of a queue and perhaps headers.
@@ -10183,15 +10168,6 @@ return (priority is null or _is_valid_priority(priority))
 
 comment on function _is_valid_position is 'Private: returns whether _check_job would accept a priority, a delay and a run time.';
 
--- _is_valid_content: returns whether _check_job would accept a payload and headers.
-create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
-returns boolean
-language sql
-immutable
-return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;
-
-comment on function _is_valid_content is 'Private: returns whether _check_job would accept a payload and headers.';
-
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
 -- Notes:  Inlined, so that a batch is validated without a function call for each item.
@@ -10214,8 +10190,13 @@ comment on function _is_valid_job is 'Private: returns whether _check_job would 
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
--- Locks:  as _kept_lane and _register_producer. Concurrent producers may insert the same lane
---         twice.
+-- Locks:  as _register_producer. The caller must already be registered as a producer of the lane,
+--         or hold one of its jobs. Concurrent producers may insert the same lane twice.
+-- Notes:  A row whose xmax is not 0 may be removed before the transaction ends, so it does not
+--         count. Maintenance locks a lane's rows and then looks for producers; a producer registers
+--         and then reads xmax. At least one of them sees the other. The age of the snapshot does
+--         not matter, because xmax also shows later and uncommitted locks and deletions.
+--         The lane of priority 0 is never removed, so it needs a call only for its flags.
 create or replace function _add_lane(
   lane_id bigint,
   ordered boolean default false,
@@ -10234,8 +10215,10 @@ begin
   insert into lane (id, ordered, linked)
   select lane_id, _add_lane.ordered, _add_lane.linked
   where not exists (
-    select from _kept_lane(lane_id) l
-    where (l.ordered or not _add_lane.ordered)
+    select from lane l
+    where l.id = lane_id
+      and l.xmax = 0
+      and (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
   -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
   -- producer. They do test the lane of priority 0, which every queue has.
@@ -10546,41 +10529,6 @@ as $$
 $$;
 
 comment on function _first_jobs is 'Private: returns the first n jobs of a lane in a range of run_at, in claim order.';
-
--- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
---
--- Locks:  as _add_lane.
-create or replace function _flag_queue_side_rows(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  perform _add_lane(_lane_id(queue_id), linked => true);
-end
-$$;
-
-comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
-
--- _kept_lane: returns the rows of a lane that cannot be removed before the transaction ends.
---
--- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
---         jobs.
--- Notes:  Call it in FROM, where the planner inlines it, and call _add_lane if it returns no row.
---         The lane of priority 0 is never removed and needs no check.
---         Maintenance locks a lane's rows and then looks for producers; a producer registers and
---         then reads xmax. At least one of them sees the other. The age of the snapshot does not
---         matter, because xmax also shows later and uncommitted locks and deletions.
-create or replace function _kept_lane(lane_id bigint)
-returns setof lane
-language sql
-stable
-as $$
-  select * from lane l where l.id = _kept_lane.lane_id and l.xmax = 0
-$$;
-
-comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
 
 -- _watermark: returns the current watermark of a lane, or no row if it has none.
 --
@@ -10927,7 +10875,7 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
-  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- A producer that registers after this lock adds its own row (_add_lane). The second test finds
   -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
@@ -11960,79 +11908,66 @@ $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
 
--- _sweep_retry_states: checks up to n rows of retry_state, deletes those whose job is no longer
--- stored, and returns whether more may be due.
+-- _sweep_side_table: checks up to n rows of a table with the columns job_id and sweep_at, deletes
+-- those whose job is no longer stored, and returns whether more may be due.
 --
 -- Locks:  those rows (SKIP LOCKED).
-create or replace function _sweep_retry_states(n integer)
+-- Notes:  A row that stays is checked again after `period`, or if that is null, at the time that
+--         _next_side_row_check chooses.
+--         With `until_ack`, a done job does not keep its rows. A cancelled one still does, because
+--         it can be restored.
+--         `other_id` names a column with the id of a second job that keeps the row.
+create or replace function _sweep_side_table(
+  side_table regclass,
+  n integer,
+  period interval default null,
+  until_ack boolean default false,
+  other_id name default null
+)
 returns boolean
 language plpgsql
 volatile
 set search_path from current
-set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select s.ctid from retry_state s
-    where s.sweep_at <= clock
-    order by s.sweep_at
-    limit n
-    for update skip locked);
+  due tid[];
 begin
+  execute format($sql$
+    select array(
+      select s.ctid from %s s
+      where s.sweep_at <= $1
+      order by s.sweep_at
+      limit $2
+      for update skip locked)
+    $sql$, side_table)
+  into due using clock, n;
   if cardinality(due) = 0 then
     return false;
   end if;
-  delete from retry_state s
-  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
-  update retry_state s
-  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
-  where s.ctid = any (due);
+  execute format($sql$
+    delete from %s s
+    where s.ctid = any ($1) and not exists (
+      select
+      from (select s.job_id union select s.%s) keeper (id), _stored_job(keeper.id, $2) j
+      where not ($3 and j.state = 'acked')
+      offset 0)
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, until_ack;
+  execute format($sql$
+    update %s s
+    set sweep_at = coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2)))
+    where s.ctid = any ($1)
+    $sql$, side_table)
+  using due, clock, period;
   return cardinality(due) = n;
 end
 $$;
 
-comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
-
--- _sweep_step_failures: checks up to n rows of step_failure, deletes those whose job is no longer
--- stored, and returns whether more may be due.
---
--- Locks:  those rows (SKIP LOCKED).
-create or replace function _sweep_step_failures(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select f.ctid from step_failure f
-    where f.sweep_at <= clock
-    order by f.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from step_failure f
-  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
-  update step_failure f
-  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
-  where f.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
+comment on function _sweep_side_table is 'Private: checks up to n rows of a table with the columns job_id and sweep_at, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _sweep_steps: checks the steps of up to n jobs, deletes those whose job is no longer stored, and
 -- returns whether more may be due.
@@ -12368,42 +12303,6 @@ end
 $$;
 
 comment on function _start_dead_retention is 'Private: makes sweeps apply keep_dead to jobs that died earlier and have just been imported or unblocked.';
-
--- _sweep_job_retentions: checks up to n rows of job_retention, deletes those whose job can no
--- longer be or become dead, and returns whether more may be due.
---
--- Locks:  the rows of job_retention (SKIP LOCKED).
-create or replace function _sweep_job_retentions(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select r.ctid from job_retention r
-    where r.sweep_at <= clock
-    order by r.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from job_retention r
-  where r.ctid = any (due)
-    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
-  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
 
 -- _until_cause_ends: returns the keep_until of a cancelled job that stays as long as a dead job.
 --
@@ -14061,24 +13960,6 @@ end
 $$;
 
 comment on function _assign_request_key is 'Private: gives a reserved dedup key to the job that the caller has just inserted, and opens the request''s window if it has one.';
-
--- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
---
--- Notes:  old_run_at is null if the job is new or changes lanes. After the deadline a due job keeps
---         old_run_at, so that further calls do not keep moving it to the end of a backlog.
-create or replace function _debounce_run_at(
-  clock timestamptz,
-  quiet interval,
-  deadline timestamptz,
-  old_run_at timestamptz
-)
-returns timestamptz
-language sql
-immutable
-return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
-  else least(clock, old_run_at) end;
-
-comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
 
 -- _dedup_window: returns the length of the window that a job opens for its key, or null.
 --
@@ -16978,16 +16859,6 @@ $$;
 
 comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
--- _group_limits_swept_until: returns where this session's last complete _sweep_group_limits ended,
--- or null if there was none.
-create or replace function _group_limits_swept_until()
-returns timestamptz
-language sql
-stable
-return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
-
-comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
-
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
 --
@@ -17193,16 +17064,6 @@ $$;
 
 comment on function _recheck_groups is 'Private: wakes and unparks the jobs of groups whose rows the caller has just deleted from passed_over. Returns the number of jobs that it unparked.';
 
--- _record_group_limit_sweep: sets _group_limits_swept_until, in whole seconds.
-create or replace function _record_group_limit_sweep(until timestamptz)
-returns text
-language sql
-volatile
-return set_config(
-  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
-
-comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
-
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
 -- Raises: 22023.
@@ -17240,7 +17101,8 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  stored constant timestamptz := _group_limits_swept_until();
+  setting constant text := _setting_name('group_limits_swept');
+  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
   -- A session continues where its last call ended, so that it does not pass the deleted rows that a
   -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
   -- committed late.
@@ -17272,7 +17134,7 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform _record_group_limit_sweep(until);
+  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
   return false;
 end
 $$;
@@ -17763,79 +17625,6 @@ end
 $$;
 
 comment on function _start_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.';
-
--- _sweep_failure_hooks: checks up to n rows of failure_hook, deletes those whose job can no longer
--- die, and returns whether more may be due.
---
--- Locks:  the rows of failure_hook (SKIP LOCKED).
-create or replace function _sweep_failure_hooks(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select h.ctid from failure_hook h
-    where h.sweep_at <= clock
-    order by h.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from failure_hook h
-  where h.ctid = any (due)
-    and not exists (select from _stored_job(h.job_id, clock) j where j.state <> 'acked' offset 0);
-  update failure_hook h set sweep_at = clock + interval '6 hours' where h.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
-
--- _sweep_follow_ups: checks up to n rows of follow_up, deletes those of which neither the job nor
--- its dead letter is stored, and returns whether more may be due.
---
--- Locks:  the rows of follow_up (SKIP LOCKED).
-create or replace function _sweep_follow_ups(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select f.ctid from follow_up f
-    where f.sweep_at <= clock
-    order by f.sweep_at
-    limit n
-    for update skip locked);
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  delete from follow_up f
-  where f.ctid = any (due)
-    and not exists (select from _stored_job(f.job_id, clock) offset 0)
-    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
-  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
 
 -- _warn_of_follow_up_queue: warns if the on_failure of `named_by` names a missing queue.
 create or replace function _warn_of_follow_up_queue(queue text, named_by text)
@@ -19304,10 +19093,14 @@ begin
   return true = any (array[
     _sweep_discarded_jobs(n),  -- It makes external ids due, so it comes first.
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
-    _sweep_retry_states(n)]);
+    _sweep_attempt_starts(n), _sweep_group_limits(n), _sweep_steps(n), _sweep_crash_counts(n),
+    _sweep_stopping_leases(n), _sweep_stopped_attempts(n),
+    _sweep_side_table('step_failure', n),
+    _sweep_side_table('retry_state', n),
+    -- These options apply only to a job that is dead or can still die.
+    _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
+    _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
+    _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
 $$;
 
@@ -20186,9 +19979,13 @@ begin
     if replaced.attempt = 0 then
       kept.enqueued_at := replaced.enqueued_at;
     end if;
-    due := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
-      case when same_lane then old_due end);
+    -- The job is due at the end of the quiet period or at that deadline, whichever is earlier.
+    due := least(
+      clock + _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait));
+    if (due > clock) is not true then
+      -- After the deadline, further calls must not keep moving a due job to the end of a backlog.
+      due := least(clock, case when same_lane then old_due end);
+    end if;
   elsif _keeps_position(replaced, r, clock) then
     -- The backoff belongs to the payload that has failed.
     due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;
@@ -30282,7 +30079,8 @@ declare
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
-    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+    -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
+    perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
@@ -32024,21 +31822,6 @@ end;
 
 comment on function _live_state is 'Private: returns the state of a live job, as in the view jobs.';
 
--- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
--- result includes the first n by id, and can include others. A null n returns all.
-create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
-returns table (job_id bigint, job_state text)
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return query select * from _search_jobs(filter, after, n);
-end
-$$;
-
-comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
-
 -- _may_have_substate: returns false for a live job that cannot have a substate.
 --
 -- Notes:  This saves the call of _substate for a job that is running, suspended, parked or new.
@@ -32694,7 +32477,8 @@ $$;
 
 comment on function _search_history_index is 'Private: returns fewer than n ids that include all jobs of done_job that match a filter, or null if no index narrows the search that far.';
 
--- _search_jobs: is _matching_jobs with two optional limits on the jobs that it reads.
+-- _search_jobs: returns the jobs after an id that match a filter, in no particular order. The
+-- result includes the first n by id, and can include others. A null n returns all.
 --
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
@@ -32832,7 +32616,7 @@ begin
 end
 $$;
 
-comment on function _search_jobs is 'Private: is _matching_jobs with two optional limits on the jobs that it reads.';
+comment on function _search_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
 -- _search_payload_index: returns the ids of up to n jobs of one table whose payload contains a
 -- value. Returns null unless the user has created a GIN index on that table's payload.
@@ -33283,7 +33067,7 @@ begin
     raise exception 'bound must not be negative'
       using errcode = '22023', detail = format('bound = %s', bound);
   end if;
-  return (select least(count(*), bound) from _matching_jobs(filter, 0, bound));
+  return (select least(count(*), bound) from _search_jobs(filter, 0, bound));
 end
 $$;
 
@@ -40121,15 +39905,6 @@ $$;
 
 comment on function _import_keys is 'Private: assigns the dedup keys of an import to their jobs.';
 
--- _import_lines_read: returns how many lines of an unfinished import this transaction has read.
-create or replace function _import_lines_read()
-returns bigint
-language sql
-stable
-return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
-
-comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
-
 -- _import_live_jobs: inserts the live jobs of an import. Returns the number of leases it released.
 --
 -- Locks:  the import lock of each existing queue, shared; as _register_producer.
@@ -40697,15 +40472,6 @@ $$;
 
 comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
 
--- _set_import_lines_read: sets the result of _import_lines_read.
-create or replace function _set_import_lines_read(n bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('import'), n::text, true);
-
-comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
-
 -- _skip_stored_jobs: removes from an import the jobs that their queue still has or that an earlier
 -- import has added, and returns their number.
 --
@@ -40945,7 +40711,9 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  number bigint := _import_lines_read();
+  -- Line numbers continue from the earlier calls of an unfinished import.
+  lines_setting constant text := _setting_name('import');
+  number bigint := coalesce(nullif(current_setting(lines_setting, true), '')::bigint, 0);
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -40990,7 +40758,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
+  perform set_config(lines_setting, case when kind = 'end' then '0' else number::text end, true);
   if kind = 'end' then
     -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
@@ -41080,6 +40848,7 @@ $comment$;
 -- still have work.
 --
 -- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
+--         A sequence holds only one number, so a negative one means that work is left.
 create or replace function _advance_sweep_cursor(
   visited bigint[],
   ends_pass boolean,
@@ -41093,16 +40862,18 @@ set search_path from current
 as $$
 declare
   before_all_queues constant bigint := 0::bigint;
+  last_visited constant bigint := visited[cardinality(visited)];
 begin
   if first_at_limit is not null then
     -- This queue comes last next time, so that it cannot use up the budget of every call.
-    perform _set_sweep_position(first_at_limit, work_left => true);
+    perform setval('sweep_cursor', -first_at_limit);
     return true;
   elsif ends_pass then
-    perform _set_sweep_position(before_all_queues, work_left => false);
+    perform setval('sweep_cursor', before_all_queues);
     return earlier_work_left;
   else
-    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    perform setval(
+      'sweep_cursor', case when earlier_work_left then -last_visited else last_visited end);
     return true;
   end if;
 end
@@ -41136,6 +40907,30 @@ $$;
 
 comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
+-- _maintenance_interval: the seconds for which a session's claims skip maintenance after they have
+-- run it.
+create or replace function _maintenance_interval()
+returns double precision
+language sql
+immutable
+return 0.05;
+
+comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
+
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
+-- time is negated while work is left, and is 0 before the first maintenance.
+--
+-- Notes:  The value is a session setting, so the check accesses no table.
+create or replace function _next_maintenance_at(queue_id bigint)
+returns double precision
+language sql
+stable
+return coalesce(nullif(
+  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
+  ''), '0')::double precision;
+
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
+
 -- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false, and maintenance due.
 create or replace function _clear_unfinished_maintenance(queue_id bigint)
 returns text
@@ -41144,15 +40939,6 @@ volatile
 return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
 
 comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false, and maintenance due.';
-
--- _sweep_locks_tried: returns how many sweep locks this transaction has tried to keep.
-create or replace function _sweep_locks_tried()
-returns integer
-language sql
-stable
-return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
-
-comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
 
 -- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
 -- returns their number.
@@ -41285,8 +41071,10 @@ begin
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
   from (
-    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
-      else _expires_for(queue_id, j.lane_id) end as own
+    -- A claim also prefers the jobs that become dead letters in its queue.
+    select j.id, _queue_of(j.lane_id) = queue_id or not whole and (queue_id = (
+      select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+    )) is true as own
     from job j
     where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc
@@ -41429,27 +41217,6 @@ end
 $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
-
--- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
--- those of the queue itself, and those that become its dead letters.
-create or replace function _expires_for(queue_id bigint, lane_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
-    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
-  ), false);
-end
-$$;
-
-comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
 
 -- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
 -- -infinity if it has not, or if the clock was set back.
@@ -41699,41 +41466,6 @@ $$;
 
 comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, and returns whether the claim may proceed.';
 
--- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
--- null if it has not.
-create or replace function _maintenance_failed_at(queue_id bigint)
-returns timestamptz
-language sql
-stable
-return to_timestamp(
-  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
-
-comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
-
--- _maintenance_interval: the seconds for which a session's claims skip maintenance after they have
--- run it.
-create or replace function _maintenance_interval()
-returns double precision
-language sql
-immutable
-return 0.05;
-
-comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
-
--- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. The
--- time is negated while work is left, and is 0 before the first maintenance.
---
--- Notes:  The value is a session setting, so the check accesses no table.
-create or replace function _next_maintenance_at(queue_id bigint)
-returns double precision
-language sql
-stable
-return coalesce(nullif(
-  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
-  ''), '0')::double precision;
-
-comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. The time is negated while work is left, and is 0 before the first maintenance.';
-
 -- _maintenance_is_pausing: returns whether this session puts off the unfinished maintenance of a
 -- queue, so that due jobs can run.
 --
@@ -41965,16 +41697,6 @@ return set_config(_setting_name('expiry') || '_' || queue_id::text,
   floor(date_part('epoch', clock))::bigint::text, false);
 
 comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
-
--- _record_maintenance_failure: records when the maintenance of a queue failed in this session.
-create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
-returns text
-language sql
-volatile
-return set_config(
-  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
-
-comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
 -- _record_side_row_sweep: makes _side_rows_are_swept true for the rest of the minute.
 create or replace function _record_side_row_sweep(clock timestamptz)
@@ -42370,6 +42092,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
+  failure_setting constant text := _setting_name('failed_' || queue_id::text);
+  failed_at constant timestamptz :=
+    to_timestamp(nullif(current_setting(failure_setting, true), '')::double precision);
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -42383,7 +42108,7 @@ begin
   -- test point: maintenance isolation check
   if not _is_read_committed()
     -- A lasting failure must not delay every claim.
-    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
+    or failed_at between clock - interval '1 second' and clock
   then
     return 'finished';
   end if;
@@ -42449,7 +42174,7 @@ begin
   end if;
 
   if failure is not null then
-    perform _record_maintenance_failure(queue_id, clock);
+    perform set_config(failure_setting, extract(epoch from clock)::text, false);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
@@ -42473,13 +42198,16 @@ create or replace function _select_queues_to_sweep(
 language plpgsql
 stable
 set search_path from current
+set jit = off
 as $$
 declare
   max_queues constant integer :=
     greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
-  start constant record := _sweep_position();
+  start record;
   covers_all boolean;
 begin
+  select abs(c.last_value) as after_id, c.last_value < 0 as work_left into start
+  from sweep_cursor c;
   -- One more id shows whether the call leaves out a queue.
   ids := _next_queues(start.after_id, max_queues + 1::bigint);
   covers_all := cardinality(ids) <= max_queues;
@@ -42512,21 +42240,6 @@ volatile
 return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
 
 comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
-
--- _set_sweep_position: stores what _sweep_position returns.
-create or replace function _set_sweep_position(after_id bigint, work_left boolean)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  -- A sequence holds only one number, so its sign stores work_left.
-  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
-end
-$$;
-
-comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
 
 -- _side_rows_are_swept: returns whether a claim of this session has finished _sweep_side_rows in
 -- the current minute.
@@ -42822,21 +42535,6 @@ $$;
 
 comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
 
--- _sweep_position: returns the queue after which the next sweep starts, and whether a task has left
--- work in the current pass over the queues.
-create or replace function _sweep_position(out after_id bigint, out work_left boolean)
-language plpgsql
-stable
-set search_path from current
-set jit = off
-as $$
-begin
-  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
-end
-$$;
-
-comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
-
 -- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. Returns a count
 -- for each task.
 --
@@ -43028,12 +42726,15 @@ declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
   max_kept constant integer := 16;
+  -- One character for each lock that this transaction has tried to keep.
+  setting constant text := _setting_name('sweeps');
+  tried constant text := coalesce(current_setting(setting, true), '');
 begin
   -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
-  if _sweep_locks_tried() >= max_kept then
+  if length(tried) >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform _count_sweep_lock();
+  perform set_config(setting, tried || '|', true);
   return pg_try_advisory_xact_lock(key);
 end
 $$;
@@ -43265,15 +42966,6 @@ Example:
   select * from pgq_sql.sweep_queue(queue => 'emails');
 $comment$;
 
--- _count_sweep_lock: adds one to _sweep_locks_tried.
-create or replace function _count_sweep_lock()
-returns text
-language sql
-volatile
-return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
-
-comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
-
 -- _sweep_second: returns the second of Unix time to which a claim's sweep belongs.
 --
 -- Notes:  Each second begins one interval early, so that schedules fire on time.
@@ -43284,19 +42976,6 @@ immutable
 return floor(unix_time + _maintenance_interval());
 
 comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
-
--- _maintenance_is_due: returns whether this session's next maintenance of a queue is due.
---
--- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
---         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
-create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
-returns boolean
-language sql
-stable
-return width_bucket(
-  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
-
-comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
 
 -- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
 create or replace function _maintenance_is_unfinished(queue_id bigint)
@@ -43321,14 +43000,37 @@ comment on function _sweep_is_done is 'Private: returns whether this session has
 --
 -- Notes:  `defers` is the option defer_maintenance. It skips the maintenance between the sweeps of
 --         two seconds, which only advances the heads.
+--         Maintenance is due unless its time lies within the next interval. A later time means that
+--         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
 create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
 returns boolean
 language sql
 volatile
-return _maintenance_is_due(queue_id, _now())
+return width_bucket(
+    _next_maintenance_at(queue_id) - date_part('epoch', _now()), 0, _maintenance_interval(), 1) <> 1
   and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
 
 comment on function _claim_must_maintain is 'Private: returns whether a claim maintains its queue, unless another session does.';
+
+-- _maintain_if_due: runs the maintenance of a claim's queue, unless it is not due or another
+-- session runs it. It returns null if it has done nothing, and otherwise whether the claim may
+-- proceed.
+--
+-- Locks:  as _is_maintained_by_others and _maintain_for_claim.
+-- Notes:  This is the only call from a claim into maintenance. The planner inlines it, so a claim
+--         without maintenance calls no function.
+create or replace function _maintain_if_due(queue_id bigint)
+returns boolean
+language sql
+volatile
+return case
+  when not _claim_must_maintain(queue_id, _defers_maintenance()) then null
+  -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
+  when not _is_maintained_by_others(queue_id) or _starts_with_expired_job(queue_id, _now())
+  then _maintain_for_claim(queue_id)
+end;
+
+comment on function _maintain_if_due is 'Private: runs the maintenance of a claim''s queue, unless it is not due or another session runs it. It returns null if it has done nothing, and otherwise whether the claim may proceed.';
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
@@ -46521,15 +46223,6 @@ $$;
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
--- _record_failed_unpark: makes _unpark_failed_in true for a queue and second.
-create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
-returns text
-language sql
-volatile
-return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
-
-comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
-
 -- _scan_by_run_time: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
@@ -46905,17 +46598,6 @@ $$;
 
 comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
--- _unpark_failed_in: returns whether this session found all of a queue's deferred dependents locked
--- in the given second of Unix time.
-create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
-returns boolean
-language sql
-volatile
-return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
-  is not distinct from unix_second::text;
-
-comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
-
 -- _unpark_for_claim: unparks a batch of a queue's deferred dependents, and returns whether it
 -- made progress.
 --
@@ -46934,7 +46616,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  this_second bigint;
+  -- The second of Unix time in which this session found all deferred dependents locked.
+  tried_setting text;
+  this_second text;
   allowed integer;
 begin
   perform from passed_over p
@@ -46942,10 +46626,11 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  this_second := floor(date_part('epoch', _now()))::bigint;
+  tried_setting := _setting_name('unpark_tried') || '_' || queue_id::text;
+  this_second := floor(date_part('epoch', _now()))::bigint::text;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
+  if allowed = 0 or current_setting(tried_setting, true) = this_second then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
@@ -46953,7 +46638,7 @@ begin
   then
     -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
     -- whose claims would otherwise repeat it without a pause.
-    perform _record_failed_unpark(queue_id, this_second);
+    perform set_config(tried_setting, this_second, false);
   end if;
   if (_budget_left('dependents')).n = allowed then
     return false;
@@ -47926,7 +47611,7 @@ comment on function _attempt_deadline is 'Private: records and returns the time 
 -- _begin_claim: checks the arguments of a claim, maintains its queue, and returns what
 -- _run_claim needs to lease the jobs.
 --
--- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_next_in_lanes.
+-- Locks:  as _maintain_if_due and _evaluate_next_in_lanes.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout.
 -- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
@@ -47957,6 +47642,7 @@ as $$
 declare
   has_pause boolean;
   must_read_lanes boolean;
+  may_proceed boolean;
 begin
   -- 1. Read the queue.
   loop
@@ -47987,16 +47673,14 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
+  may_proceed := case when n > 0 then _maintain_if_due(id) end;
+  if may_proceed is not null then
+    if not may_proceed then
+      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      return;
     end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
   end if;
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
@@ -49629,6 +49313,43 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 
 set local check_function_bodies = off;
 
+create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
+returns boolean
+language sql
+immutable
+return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
+
+create or replace function _kept_lane(lane_id bigint)
+returns setof lane
+language sql
+stable
+as $$
+  select * from lane l where l.id = _kept_lane.lane_id and l.xmax = 0
+$$;
+
+create or replace function _debounce_run_at(
+  clock timestamptz,
+  quiet interval,
+  deadline timestamptz,
+  old_run_at timestamptz
+)
+returns timestamptz
+language sql
+immutable
+return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
+  else least(clock, old_run_at) end;
+
+create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
+returns table (job_id bigint, job_state text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query select * from _search_jobs(filter, after, n);
+end
+$$;
+
 create or replace function _drop_legacy_tables()
 returns void
 language plpgsql
@@ -49662,12 +49383,70 @@ exception when lock_not_available or deadlock_detected then
 end
 $$;
 
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+create or replace function _flag_queue_side_rows(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _add_lane(_lane_id(queue_id), linked => true);
+end
+$$;
+
 create or replace function _spread_clock(clock timestamptz, n integer)
 returns timestamptz[]
 language sql
 stable
 return array(
   select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
+
+create or replace function _sweep_job_retentions(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from job_retention r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from job_retention r
+  where r.ctid = any (due)
+    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
+  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
 
 create or replace function _has_outlasted_children(job_id bigint)
 returns boolean
@@ -49685,6 +49464,137 @@ begin
     and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
 end
 $$;
+
+create or replace function _sweep_failure_hooks(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select h.ctid from failure_hook h
+    where h.sweep_at <= clock
+    order by h.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from failure_hook h
+  where h.ctid = any (due)
+    and not exists (select from _stored_job(h.job_id, clock) j where j.state <> 'acked' offset 0);
+  update failure_hook h set sweep_at = clock + interval '6 hours' where h.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_step_failures(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from step_failure f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from step_failure f
+  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
+  update step_failure f
+  set sweep_at = (select * from _next_side_row_check(f.job_id, null, clock))
+  where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_locks_tried()
+returns integer
+language sql
+stable
+return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
+
+create or replace function _count_sweep_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
+
+create or replace function _group_limits_swept_until()
+returns timestamptz
+language sql
+stable
+return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
+
+create or replace function _has_retry_formula(seconds double precision)
+returns boolean
+language sql
+immutable
+return seconds >= 80 and seconds = ceil(seconds);
+
+create or replace function _import_lines_read()
+returns bigint
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
+
+create or replace function _longest_retry_delay(seconds double precision)
+returns double precision
+language sql
+immutable
+return least(seconds / 8, 3600);
+
+create or replace function _maintenance_failed_at(queue_id bigint)
+returns timestamptz
+language sql
+stable
+return to_timestamp(
+  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
+
+create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+returns boolean
+language sql
+stable
+return width_bucket(
+  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+
+create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
+
+create or replace function _record_group_limit_sweep(until timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
+
+create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
 
 create or replace function _requeue_swept_jobs(
   lane_id bigint,
@@ -49829,6 +49739,104 @@ begin
 end
 $$;
 
+create or replace function _set_import_lines_read(n bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('import'), n::text, true);
+
+create or replace function _set_sweep_position(after_id bigint, work_left boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A sequence holds only one number, so its sign stores work_left.
+  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
+end
+$$;
+
+create or replace function _sweep_follow_ups(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from follow_up f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from follow_up f
+  where f.ctid = any (due)
+    and not exists (select from _stored_job(f.job_id, clock) offset 0)
+    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
+  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_position(out after_id bigint, out work_left boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+begin
+  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
+end
+$$;
+
+create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
+returns boolean
+language sql
+volatile
+return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
+  is not distinct from unix_second::text;
+
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s
+  set sweep_at = (select * from _next_side_row_check(s.job_id, null, clock))
+  where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
 create or replace function _fail_attempts(
   ids bigint[],
   indexes integer[],
@@ -49898,15 +49906,67 @@ begin
 end
 $$;
 
+comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
+
+comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
+
+comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
+
+comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
+
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
+
+comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
+comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
+
 comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
+
+comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
+
+comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
+
+comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
+
+comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
+
+comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
+
+comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
+
+comment on function _maintenance_is_due is 'Private: returns whether this session''s next maintenance of a queue is due.';
+
+comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
+
+comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
+
+comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
 comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
 
 comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
+
+comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
+
+comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
+
+comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
+
+comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
+
+comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
+
+comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
+
+comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
 

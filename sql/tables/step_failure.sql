@@ -1,7 +1,7 @@
 -- step_failure: the failed attempts of steps that have their own max_attempts.
 --
 -- A step that succeeds later keeps its row. Neither claims nor acks read this table:
--- _sweep_step_failures deletes the rows of a job after the job.
+-- _sweep_side_rows deletes the rows of a job after the job.
 create table step_failure (
   job_id bigint not null,
   token bigint not null default 0,
@@ -26,7 +26,7 @@ comment on column step_failure.job_id is 'Id of the job.';
 comment on column step_failure.token is
   'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
 comment on column step_failure.failed_at is 'When the last attempt failed.';
-comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks for the job.';
+comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
 comment on column step_failure.depth is 'As in job_step.';
 comment on column step_failure.attempts is 'Number of failed attempts.';
 comment on column step_failure.max_attempts is 'The limit that the last attempt gave.';

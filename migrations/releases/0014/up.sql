@@ -4,7 +4,8 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_jobs, view}, {done_job_legacy, access exclusive},
-    {given_retry_limit, access exclusive}}');
+    {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
+    {job_retention, comment}, {retry_state, comment}, {step_failure, comment}}');
 end $$;
 
 -- After the definitions.

@@ -10,7 +10,8 @@ set search_path from current
 as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
-  longest constant double precision := _longest_retry_delay(seconds);
+  -- The retry_max_delay, in seconds, that _retry_settings would choose without other settings.
+  longest constant double precision := least(seconds / 8, 3600);
   chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
@@ -18,7 +19,8 @@ begin
   if num_nonnulls(r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay,
       r.retry_max_delay, r.retry_jitter) > 0
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
-    or not _has_retry_formula(seconds)
+    -- Below 80 seconds, the first delay is shorter than a second.
+    or seconds < 80 or seconds <> ceil(seconds)
   then
     chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);

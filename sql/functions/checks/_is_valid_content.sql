@@ -3,4 +3,5 @@ create or replace function _is_valid_content(payload jsonb, headers jsonb, max_p
 returns boolean
 language sql
 immutable
-return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;
+return _fits(payload, max_payload) is true
+  and (jsonb_typeof(headers) = 'object' and _fits(headers, max_payload)) is not false;

@@ -1,5 +1,5 @@
 -- _retry_formula: returns the max_attempts that _retry_settings would choose for a retry_for of
--- `seconds` and no other setting. `longest` is the result of _longest_retry_delay.
+-- `seconds` and no other setting. `longest` is its retry_max_delay in seconds.
 --
 -- Notes:  The delays double from one second until they reach the longest one, which then repeats.
 --         Their sum must be 1.25 times retry_for, because the lowest jitter is 0.8.

@@ -1,7 +1,7 @@
 -- _begin_claim: checks the arguments of a claim, maintains its queue, and returns what
 -- _run_claim needs to lease the jobs.
 --
--- Locks:  as _is_maintained_by_others, _maintain_for_claim and _evaluate_next_in_lanes.
+-- Locks:  as _maintain_if_due and _evaluate_next_in_lanes.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout.
 -- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
@@ -32,6 +32,7 @@ as $$
 declare
   has_pause boolean;
   must_read_lanes boolean;
+  may_proceed boolean;
 begin
   -- 1. Read the queue.
   loop
@@ -62,16 +63,14 @@ begin
   end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if n > 0 and _claim_must_maintain(id, _defers_maintenance()) then
-    -- Only its own maintenance keeps a claim from reading a whole run of expired jobs.
-    if not _is_maintained_by_others(id) or _starts_with_expired_job(id, _now()) then
-      if not _maintain_for_claim(id) then
-        -- The watermark is within a long run of expired jobs, all of which this claim would read.
-        return;
-      end if;
-      -- Maintenance may have added jobs, such as the queue's first one with a group.
-      must_read_lanes := true;
+  may_proceed := case when n > 0 then _maintain_if_due(id) end;
+  if may_proceed is not null then
+    if not may_proceed then
+      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      return;
     end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
   end if;
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.

@@ -16,7 +16,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  this_second bigint;
+  -- The second of Unix time in which this session found all deferred dependents locked.
+  tried_setting text;
+  this_second text;
   allowed integer;
 begin
   perform from passed_over p
@@ -24,10 +26,11 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  this_second := floor(date_part('epoch', _now()))::bigint;
+  tried_setting := _setting_name('unpark_tried') || '_' || queue_id::text;
+  this_second := floor(date_part('epoch', _now()))::bigint::text;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
+  if allowed = 0 or current_setting(tried_setting, true) = this_second then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
@@ -35,7 +38,7 @@ begin
   then
     -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
     -- whose claims would otherwise repeat it without a pause.
-    perform _record_failed_unpark(queue_id, this_second);
+    perform set_config(tried_setting, this_second, false);
   end if;
   if (_budget_left('dependents')).n = allowed then
     return false;

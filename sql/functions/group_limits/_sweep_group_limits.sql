@@ -15,7 +15,8 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  stored constant timestamptz := _group_limits_swept_until();
+  setting constant text := _setting_name('group_limits_swept');
+  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
   -- A session continues where its last call ended, so that it does not pass the deleted rows that a
   -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
   -- committed late.
@@ -47,7 +48,7 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform _record_group_limit_sweep(until);
+  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
   return false;
 end
 $$;

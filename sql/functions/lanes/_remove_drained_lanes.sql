@@ -44,7 +44,7 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
-  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- A producer that registers after this lock adds its own row (_add_lane). The second test finds
   -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked

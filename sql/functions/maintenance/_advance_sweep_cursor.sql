@@ -2,6 +2,7 @@
 -- still have work.
 --
 -- Notes:  The arguments are results of _select_queues_to_sweep, _sweep_queues and _park_backlogs.
+--         A sequence holds only one number, so a negative one means that work is left.
 create or replace function _advance_sweep_cursor(
   visited bigint[],
   ends_pass boolean,
@@ -15,16 +16,18 @@ set search_path from current
 as $$
 declare
   before_all_queues constant bigint := 0::bigint;
+  last_visited constant bigint := visited[cardinality(visited)];
 begin
   if first_at_limit is not null then
     -- This queue comes last next time, so that it cannot use up the budget of every call.
-    perform _set_sweep_position(first_at_limit, work_left => true);
+    perform setval('sweep_cursor', -first_at_limit);
     return true;
   elsif ends_pass then
-    perform _set_sweep_position(before_all_queues, work_left => false);
+    perform setval('sweep_cursor', before_all_queues);
     return earlier_work_left;
   else
-    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    perform setval(
+      'sweep_cursor', case when earlier_work_left then -last_visited else last_visited end);
     return true;
   end if;
 end

@@ -29,8 +29,10 @@ begin
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
   from (
-    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
-      else _expires_for(queue_id, j.lane_id) end as own
+    -- A claim also prefers the jobs that become dead letters in its queue.
+    select j.id, _queue_of(j.lane_id) = queue_id or not whole and (queue_id = (
+      select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+    )) is true as own
     from job j
     where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc

@@ -25,6 +25,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   max_ticks constant integer := 100;
+  failure_setting constant text := _setting_name('failed_' || queue_id::text);
+  failed_at constant timestamptz :=
+    to_timestamp(nullif(current_setting(failure_setting, true), '')::double precision);
   head_is_behind boolean;
   is_sweep_locked boolean := false;
   unfinished boolean := false;
@@ -38,7 +41,7 @@ begin
   -- test point: maintenance isolation check
   if not _is_read_committed()
     -- A lasting failure must not delay every claim.
-    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
+    or failed_at between clock - interval '1 second' and clock
   then
     return 'finished';
   end if;
@@ -104,7 +107,7 @@ begin
   end if;
 
   if failure is not null then
-    perform _record_maintenance_failure(queue_id, clock);
+    perform set_config(failure_setting, extract(epoch from clock)::text, false);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;

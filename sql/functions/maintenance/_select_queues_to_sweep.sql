@@ -11,13 +11,16 @@ create or replace function _select_queues_to_sweep(
 language plpgsql
 stable
 set search_path from current
+set jit = off
 as $$
 declare
   max_queues constant integer :=
     greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
-  start constant record := _sweep_position();
+  start record;
   covers_all boolean;
 begin
+  select abs(c.last_value) as after_id, c.last_value < 0 as work_left into start
+  from sweep_cursor c;
   -- One more id shows whether the call leaves out a queue.
   ids := _next_queues(start.after_id, max_queues + 1::bigint);
   covers_all := cardinality(ids) <= max_queues;

@@ -14,12 +14,15 @@ declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
   max_kept constant integer := 16;
+  -- One character for each lock that this transaction has tried to keep.
+  setting constant text := _setting_name('sweeps');
+  tried constant text := coalesce(current_setting(setting, true), '');
 begin
   -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
-  if _sweep_locks_tried() >= max_kept then
+  if length(tried) >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform _count_sweep_lock();
+  perform set_config(setting, tried || '|', true);
   return pg_try_advisory_xact_lock(key);
 end
 $$;

@@ -25,9 +25,13 @@ begin
     if replaced.attempt = 0 then
       kept.enqueued_at := replaced.enqueued_at;
     end if;
-    due := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
-      case when same_lane then old_due end);
+    -- The job is due at the end of the quiet period or at that deadline, whichever is earlier.
+    due := least(
+      clock + _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait));
+    if (due > clock) is not true then
+      -- After the deadline, further calls must not keep moving a due job to the end of a backlog.
+      due := least(clock, case when same_lane then old_due end);
+    end if;
   elsif _keeps_position(replaced, r, clock) then
     -- The backoff belongs to the payload that has failed.
     due := case when _has_failed(replaced) then least(old_due, clock) else old_due end;

@@ -15,7 +15,8 @@ declare
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
-    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+    -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
+    perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';

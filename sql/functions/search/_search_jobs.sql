@@ -1,4 +1,5 @@
--- _search_jobs: is _matching_jobs with two optional limits on the jobs that it reads.
+-- _search_jobs: returns the jobs after an id that match a filter, in no particular order. The
+-- result includes the first n by id, and can include others. A null n returns all.
 --
 -- Notes:  No index orders a queue by id, because each enqueue would have to update it. Each step
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next

@@ -14,7 +14,7 @@ begin
     raise exception 'bound must not be negative'
       using errcode = '22023', detail = format('bound = %s', bound);
   end if;
-  return (select least(count(*), bound) from _matching_jobs(filter, 0, bound));
+  return (select least(count(*), bound) from _search_jobs(filter, 0, bound));
 end
 $$;
 

@@ -15,7 +15,9 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  number bigint := _import_lines_read();
+  -- Line numbers continue from the earlier calls of an unfinished import.
+  lines_setting constant text := _setting_name('import');
+  number bigint := coalesce(nullif(current_setting(lines_setting, true), '')::bigint, 0);
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -60,7 +62,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
+  perform set_config(lines_setting, case when kind = 'end' then '0' else number::text end, true);
   if kind = 'end' then
     -- Only the export of an earlier release omits anything.
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted

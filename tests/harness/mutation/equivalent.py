@@ -15,9 +15,6 @@ EQUIVALENT = {
     "_advance_heads/comparison/(j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
         "writes a redundant watermark"
     ),
-    "_advance_heads/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
-        "only delays the next watermark"
-    ),
     "_advance_heads/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
     "_apply_import/clock/_now() (after r.depth) = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
@@ -35,7 +32,7 @@ EQUIVALENT = {
     "_backoff/comparison/(attempt - 1) * ln(factor) >= ln(cap) - ln(base)": (
         "both branches return the cap at the boundary"
     ),
-    "_blocked_in_group/comparison/(h.due, h.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
+    "_blocked_in_group/comparison/(h.group_position, h.id) < (_group_position(holder), holder.id)": (
         "the job is due, so it cannot match itself"
     ),
     "_clear_side_rows/lock/for update (after e.number = 1)": (
@@ -68,24 +65,11 @@ EQUIVALENT = {
     "_expired_leases_past_head/comparison/(h.run_at, h.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
         "the first query returns the job at the head"
     ),
-    "_expired_leases_past_head/comparison/(j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
-        "the watermark first advances past a running job at the head"
-    ),
     "_expired_leases_past_head/fence/x.lease_until <= clock": "_lock_recoverable_jobs repeats the check",
     "_explain_limits/fence/j.lease_until is not null": "the count checks each lease again",
-    "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) <= clock": (
-        "falls back to _next_in_groups"
-    ),
-    "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) >= tail": (
-        "falls back to _next_in_groups"
-    ),
-    "_first_in_groups/comparison/j.run_at <= clock": "falls back to _next_in_groups",
-    "_free_slots/comparison/j.run_at <= clock": "unparks extra jobs, but claims enforce the limit",
-    "_free_slots/comparison/j.run_at >= _queue_tail(target.id, clock)": (
-        "unparks extra jobs, but claims enforce the limit"
-    ),
+    "_first_in_groups/comparison/w.run_at <= clock": "falls back to _next_in_groups",
+    "_free_slots/comparison/w.run_at <= clock": "unparks extra jobs, but claims enforce the limit",
     "_group_may_start/clock/_now()": "the next round finds a job that became due meanwhile",
-    "_group_may_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
     "_group_limits/comparison/u.total >= l.rate_limit (after not null or)": (
         "both branches return 0 at the boundary"
     ),
@@ -95,7 +79,7 @@ EQUIVALENT = {
     "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
-    "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
+    "_lock_limit_usage/fence/j.lease_until is not null (after clock) j where)": "a later statement repeats the check",
     "_lost_race/fence/j.lease_until is null (after = due_job and)": (
         "the claim runs, and checks the lease itself"
     ),
@@ -125,9 +109,6 @@ EQUIVALENT = {
     "_begin_claim/clock/_pause_end(id) > _now()": "affects only a pause that ends during the claim",
     "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
-    "_starts_with_expired_job/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
-        "the second job also shows a run of expired jobs"
-    ),
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (
         "concurrent sweeps skip each other's rows"

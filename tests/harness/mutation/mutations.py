@@ -44,13 +44,13 @@ TOKEN = re.compile(r"\w+|<=|>=|<>|:=|=>|::|->>?|<<|>>|[^\s\w]")
 
 LOCK = r"for (?:no key update|update|key share|share)(?: of \w+)?"
 LOCKS = re.compile(
-    rf"lock|{LOCK}|_register_producer|_maintain_for_claim|_evaluate_next_in_groups"
+    rf"lock|{LOCK}|_register_producer|_maintain_if_due|_evaluate_next_in_groups"
     r"|_unpark_group_jobs|_lock_queue_table|_settle_before_claim"
 )
 """Code that may take locks. The clock must be read again after it."""
 LIMITS = frozenset((
     "run_at", "lease_until", "expires_at", "attempt", "max_running", "rate_limit", "group_limit",
-    "horizon", "bucket", "first_due",
+    "horizon", "bucket", "first_due", "group_position", "_group_position",
 ))  # fmt: skip
 BOUNDARY = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 REVERSED = {"<": ">", "<=": ">=", ">": "<", ">=": "<="}

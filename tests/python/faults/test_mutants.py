@@ -12,7 +12,7 @@ MIN_MUTANTS = {"revoke": 2}
 """The default is 10. Fewer mutants suggest that a pattern no longer matches the sources."""
 
 KILLERS = {
-    "dead_letter_many/lock/for update of j": (
+    "_settle_failures/lock/for update of j": (
         "races/test_interleavings.py::test_the_last_attempt_ends_once[dead_letter(1, 1)]"
     ),
     "_lock_jobs/wait/skip locked": (

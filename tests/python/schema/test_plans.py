@@ -627,6 +627,15 @@ def test_the_calls_exercise_every_index(admin):
     }
 
 
+def test_the_shared_scans_are_inlined(admin):
+    """A scan that is not inlined reads all of its rows, whatever the limit of its caller."""
+    shared = {"_lane_heads", "_due_in_lane", "_waiting_in_group", "_holders_in_group"}
+    plans = [plan for each in calls(prepare(admin, "ten rows")).values() for plan in each]
+
+    assert {name for name in shared for plan in plans if f"{name}(" in plan.statement} == shared
+    assert {node.get("Function Name") for plan in plans for node in plan.nodes()} & shared == set()
+
+
 def test_claims_skip_finished_jobs(admin, connect):
     """The hardest case is a single consumer, which has no running job when it claims."""
     consumer = Session(admin)

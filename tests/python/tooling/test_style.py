@@ -8,6 +8,7 @@ function, and optionally private helpers for it.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -207,13 +208,32 @@ def test_functions_call_only_their_own_folder_and_lower_layers():
     assert sorted(wrong) == [], "move the called function to a lower layer; see sql/README.md"
 
 
+def test_a_claim_reaches_maintenance_through_one_call():
+    home = {path.stem: path for path in FUNCTIONS}
+    reached, pending = set(), ["claim"]
+    while pending:
+        if (name := pending.pop()) in home and name not in reached:
+            reached.add(name)
+            if name != "_maintain_if_due":
+                pairs = pairwise(deep_tokens(home[name].read_text()))
+                pending += [word for (_, word), (_, following) in pairs if following == "("]
+
+    assert {name for name in reached if home[name].parent.name in ("maintenance", "schedule")} == {
+        "_maintain_if_due"
+    }
+
+
 def test_session_settings_are_listed_and_reached_through_named_functions():
-    users = {path: text for path in FUNCTIONS if "_setting_name('" in (text := path.read_text())}
-    names = set(re.findall(r"_setting_name\('(\w+?)_?'", "".join(users.values())))
+    users = defaultdict(set)
+    for path in FUNCTIONS:
+        for name in re.findall(r"_setting_name\('(\w+?)_?'", path.read_text()):
+            users[name].add(path)
+    names = set(users)
+    shared = {path for paths in users.values() if len(paths) > 1 for path in paths}
     page = (ROOT / "docs/internals/session-settings.md").read_text()
 
-    assert [path.stem for path, text in users.items() if "\nlanguage sql\n" not in text] == [], (
-        "read and write a setting only in a small SQL function that is named after it"
+    assert [path.stem for path in shared if "\nlanguage sql\n" not in path.read_text()] == [], (
+        "functions share a setting only through small SQL functions that are named after it"
     )
     assert sorted(re.findall(r"(?m)^\| `(\w+)`", page)) == sorted(names), (
         "list each setting once in docs/internals/session-settings.md"

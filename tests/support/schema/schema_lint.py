@@ -25,12 +25,13 @@ SQLSTATES = frozenset(
     }
 )
 
-# These name roles or history partitions, which a static statement cannot take as parameters.
+# These name roles, tables or partitions, which a static statement cannot take as parameters.
 DYNAMIC_SQL = frozenset(
     {
         "_apply_grants",
         "_revoke_reads",
         "_sweep_history",
+        "_sweep_side_table",
         "_expiry_days",
         "_index_history",
         "_index_unused_history",
@@ -75,7 +76,7 @@ INLINED = [
     "_group_size",
     "_groups_below",
     "_key_row",
-    "_kept_lane",
+    "_kept_lane",  # retired
     "_next_job_id",
     "_producer_clock",
     "_attempt_start",

@@ -1,0 +1,58 @@
+-- _sweep_side_table: checks up to n rows of a table with the columns job_id and sweep_at, deletes
+-- those whose job is no longer stored, and returns whether more may be due.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Notes:  A row that stays is checked again after `period`, or if that is null, at the time that
+--         _next_side_row_check chooses.
+--         With `until_ack`, a done job does not keep its rows. A cancelled one still does, because
+--         it can be restored.
+--         `other_id` names a column with the id of a second job that keeps the row.
+create or replace function _sweep_side_table(
+  side_table regclass,
+  n integer,
+  period interval default null,
+  until_ack boolean default false,
+  other_id name default null
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+begin
+  execute format($sql$
+    select array(
+      select s.ctid from %s s
+      where s.sweep_at <= $1
+      order by s.sweep_at
+      limit $2
+      for update skip locked)
+    $sql$, side_table)
+  into due using clock, n;
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  execute format($sql$
+    delete from %s s
+    where s.ctid = any ($1) and not exists (
+      select
+      from (select s.job_id union select s.%s) keeper (id), _stored_job(keeper.id, $2) j
+      where not ($3 and j.state = 'acked')
+      offset 0)
+    $sql$, side_table, quote_ident(coalesce(other_id, 'job_id')))
+  using due, clock, until_ack;
+  execute format($sql$
+    update %s s
+    set sweep_at = coalesce($2 + $3, (select * from _next_side_row_check(s.job_id, null, $2)))
+    where s.ctid = any ($1)
+    $sql$, side_table)
+  using due, clock, period;
+  return cardinality(due) = n;
+end
+$$;
