@@ -57,9 +57,13 @@ def _routes() -> Entries:
 
 def describe_object(name: str, value: object) -> Entries:
     """Describe a function, or a class and its methods. Of other objects, only the name counts."""
-    if not isinstance(value, type):
+    if isinstance(value, type):
+        yield from _describe_class(name, value)
+    else:
         yield f"python {name}", _signature(value) if inspect.isfunction(value) else []
-        return
+
+
+def _describe_class(name: str, value: type) -> Entries:
     bases = [
         base
         for base in value.__mro__[1:-1]
@@ -72,13 +76,7 @@ def describe_object(name: str, value: object) -> Entries:
         parts.append(f"sqlstate {value.code}")
 
     # One part replaces the members that another public class has in the same form.
-    if value is pgq_sql.AsyncClient:
-        source, shared = "Client, asynchronous", _describe_members(pgq_sql.Client)
-        for member, signature in shared.items():
-            if signature and not member.startswith("__"):
-                shared[member] = ["async def", *signature[1:]]
-    else:
-        source, shared = (bases[0].__name__, _describe_members(bases[0])) if bases else ("", {})
+    source, shared = _shared_members(value, bases)
     if shared:
         differing = [f"not {one}" for one in shared if members.get(one) != shared[one]]
         parts.append(", ".join([f"members of {source}", *differing]))
@@ -88,6 +86,17 @@ def describe_object(name: str, value: object) -> Entries:
     attributes = [f"attribute {member}" for member, signature in members.items() if not signature]
     yield f"python {name}", [*constructor, *attributes, *parts]
     yield from ((f"python {name}.{member}", found) for member, found in members.items() if found)
+
+
+def _shared_members(cls: type, bases: list[type]) -> tuple[str, Interface]:
+    """Return the name and the members of the public class that `cls` resembles, if any."""
+    if cls is not pgq_sql.AsyncClient:
+        return (bases[0].__name__, _describe_members(bases[0])) if bases else ("", {})
+    shared = _describe_members(pgq_sql.Client)
+    for member, signature in shared.items():
+        if signature and not member.startswith("__"):
+            shared[member] = ["async def", *signature[1:]]
+    return "Client, asynchronous", shared
 
 
 def _describe_members(cls: type) -> Interface:

@@ -35,12 +35,8 @@ class Declined(Exception):
     pass
 
 
-def define(app, library, log):
-    """Register the tasks. They append their events to the file `log`."""
-
-    def note(*event):
-        with log.open("a") as file:
-            print(" ".join(map(str, event)), file=file)
+def define_bases(library, note):
+    """Return the base classes whose hooks call `note`."""
 
     class Hooks(library.Task):
         def before_start(self, task_id, args, kwargs):
@@ -73,12 +69,24 @@ def define(app, library, log):
         def before_start(self, *_):
             raise KeyError("hook")
 
+    return Hooks, Wrapping, BadStart
+
+
+def define(app, library, log):
+    """Register the tasks. They append their events to the file `log`."""
+
+    def note(*event):
+        with log.open("a") as file:
+            print(" ".join(map(str, event)), file=file)
+
+    hooks, wrapping, bad_start = define_bases(library, note)
+
     @app.task
     def echo(value: str) -> int:
         note(repr(value))
         return value
 
-    @app.task(base=Hooks)
+    @app.task(base=hooks)
     def add(x, /, y=1, *more, **named):
         return x + y + sum(more) + sum(named.values())
 
@@ -88,7 +96,7 @@ def define(app, library, log):
         tenant = (one.headers or {}).get("tenant")
         return [one.id == "mine", one.retries, one.called_directly, one.is_eager, tenant]
 
-    @app.task(bind=True, base=Hooks, max_retries=2, default_retry_delay=0.1)
+    @app.task(bind=True, base=hooks, max_retries=2, default_retry_delay=0.1)
     def again(self, how, n=0):
         note("run", self.request.retries, n)
         if how == "exc":
@@ -106,7 +114,7 @@ def define(app, library, log):
             return n
         raise self.retry()
 
-    @app.task(bind=True, base=Hooks, autoretry_for=(Exception,), default_retry_delay=0.1)
+    @app.task(bind=True, base=hooks, autoretry_for=(Exception,), default_retry_delay=0.1)
     def automatic(self, how):
         if how == "ignore":
             raise library.exceptions.Ignore
@@ -118,7 +126,7 @@ def define(app, library, log):
             self.retry(args=["due"], eta=datetime(2020, 1, 1, tzinfo=timezone(timedelta(hours=8))))
         return [how, getattr(self.request, "tenant", None)]
 
-    def failing(name, base=Hooks, **options):
+    def failing(name, base=hooks, **options):
         @app.task(name=name, base=base, **options)
         def fail():
             raise ConnectionError("down")
@@ -134,8 +142,8 @@ def define(app, library, log):
         failing("backoff", **auto, retry_backoff=True, retry_backoff_max=3),
         failing("small backoff", **auto, retry_backoff=0.25, max_retries=1),
         failing("excluded", **auto, dont_autoretry_for=(ConnectionError,)),
-        failing("options of the base", Wrapping),
-        failing("failing before_start", BadStart),
+        failing("options of the base", wrapping),
+        failing("failing before_start", bad_start),
     ]
     return SimpleNamespace(
         echo=echo,
@@ -145,7 +153,7 @@ def define(app, library, log):
         automatic=automatic,
         failures=failures,
         **define_retry_in_hook(app, library, note),
-        **define_states(app, library, Hooks),
+        **define_states(app, library, hooks),
         **define_default_base(app, library),
     )
 
