@@ -14,7 +14,9 @@ stable
 as $$
   select coalesce(
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
+    -- restored. A discard misses an external id that a concurrent producer gives the job through
+    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
+    -- _with_postponed_side_rows requires.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),

@@ -194,6 +194,23 @@ def test_a_job_is_discarded_while_a_sweep_postpones_its_side_rows(conn, session,
     assert not any(sweep_at(conn, DAY + 60).values())
 
 
+def test_an_external_id_that_a_job_gets_during_its_discard_is_deleted(conn, session):
+    conn.execute("select alter_queue('q', keep_done => '1 year')")
+    enqueue = "select job_id from enqueue('q', dedup_key => 'k', options => %s)"
+    job_id = scalar(conn, enqueue, "{}")
+    conn.execute("select claim('q', 'w')")
+    producer, operator = session(), session()
+    producer.execute("begin")
+    assert scalar(producer, enqueue, '{"external_id": "ann@example.com"}') == job_id
+    ack(conn, job_id)
+    with operator.transaction():
+        assert scalar(operator, "select discard_done(%s)", job_id) == "discarded"
+        producer.execute("commit")
+        sweep_at(conn, DAY)
+    assert sweep_at(conn, 15 * DAY - 1)["job_external_id"], "the discard could not see the row"
+    assert not any(sweep_at(conn, 15 * DAY).values())
+
+
 def test_the_side_rows_of_a_restored_and_purged_job_go_within_a_day(conn, running):
     conn.execute("select cancel(%s)", [running])
     sweep_at(conn, DAY)
