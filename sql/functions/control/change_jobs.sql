@@ -7,10 +7,7 @@
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
 --         batch. The batches therefore end although jobs keep arriving or dying again.
 --         A result without rows ends the caller's loop, so a call must search until its batch is
---         full. The Python package divides that search among statements with a private form of
---         the cursor: the usual one or nothing, then "+", then the matches so far. Such a call may
---         pause. It then changes nothing, and returns one row that has only the next such cursor.
---         The package detects this ability by the name may_pause in the source.
+--         full. Only a caller that expects a pause, and says so with "+", gets one.
 create or replace function change_jobs(
   action text,
   filter jsonb,
@@ -134,7 +131,10 @@ To continue, commit and pass `next_cursor` as `cursor`, until it is null or ther
 enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
-can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
+can read all jobs. To limit the time of a statement, append `+` to the cursor of each batch, and
+begin with `+` alone. The search may then pause: the call changes nothing, and returns one row that
+has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
+where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
