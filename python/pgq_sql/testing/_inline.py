@@ -109,9 +109,7 @@ class InlineWorker:
             job = self._claim_ready()
             if job is None and self.skipping:
                 queues = list(self._queues())
-                if self.skipping.skip_next(
-                    self.client, self.transaction, queues, promoted, self.waits
-                ):
+                if self.skipping.skip_next(self.client, queues, promoted, self.waits):
                     continue
                 # A job that has become due since the claim is no longer listed as scheduled.
                 job = self._claim_ready()

@@ -1,0 +1,29 @@
+-- _forget_counted_starts: forgets the starts that count towards the rate limit of a live job's
+-- group, or else of its queue.
+--
+-- Locks:  those rows of group_throttle or throttle.
+-- Notes:  Only the test helpers of the Python package call this.
+create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if of_group then
+    delete from group_throttle t
+    using job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id) and t.group_key = j.group_key;
+  else
+    -- The row stays, because it also has the usage of max_running.
+    update throttle t
+    set counted_until = '{}', counted = '{}'
+    from job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+  end if;
+end
+$$;
