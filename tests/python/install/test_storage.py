@@ -21,7 +21,7 @@ def test_every_table_and_sequence_has_one_storage_class(conn):
         " left join pgq_sql._storage_classes(true) s on s.relation = r.oid"
         " group by r.oid having count(s.relation) <> 1"
     ).fetchall()
-    assert undecided == [], "list each in sql/functions/install/_storage_classes.sql"
+    assert undecided == [], "list each in sql/functions/install/_relation_classes.sql"
 
 
 def test_logged_tables_have_no_other_column_that_could_name_a_job(conn):

@@ -10,20 +10,11 @@ from django.core.management.commands import flush
 from django.db import connections, transaction
 from psycopg import sql
 
+from ...._sql_interface._catalog import FLUSHED_TABLES
 from ... import _migrating, _settings, client
 
-# The other tables describe the installation and its queues, which stay.
-JOB_TABLES = """
-    job job_error job_external_id dead_job done_job link dedup replacement
-    job_retention failure_hook step_failure dead_purge dead_scan death_count
-    passed_over suspect run_limit throttle group_cursor group_sweep queue_minute moved_jobs
-    declared_schedule schedule_report
-    schedule schedule_option schedule_declaration schedule_owner worker_report attempt_start
-    custom_lease group_setting group_throttle postponed_job job_step job_wait pruned_pause
-    task_minute queue_pause crash_count follow_up passed_producer stopping_lease retry_state
-    stopped_attempt discarded_job imported_job operator_action
-""".split()  # noqa: SIM905
-
+# The schema can be missing, or migrated back to a release that lacks some tables. The names are
+# therefore generated, and not read from a function, which would also need a further privilege.
 EXISTING = """
     select tablename::text from pg_catalog.pg_tables
     where schemaname = %s and tablename = any (%s)"""
@@ -54,7 +45,7 @@ class Command(flush.Command):
 def _delete_jobs(connection: Any) -> None:
     schema = _settings.current().schema
     with connection.cursor() as cursor:
-        cursor.execute(EXISTING, [schema, JOB_TABLES])
+        cursor.execute(EXISTING, [schema, FLUSHED_TABLES])
         tables = [sql.Identifier(schema, name).as_string() for (name,) in cursor.fetchall()]
         if not tables:
             return
