@@ -370,10 +370,10 @@ set local pgq_install.added_functions = '{
 "_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
 "_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()",
 "_follow_up_queues(bigint[],timestamp with time zone)", "_follow_up_request(jsonb)",
-"_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
-"_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
-"_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
-"_function_hashes()", "_granted_privileges()",
+"_forget_counted_starts(bigint,boolean)", "_forget_lost_jobs()",
+"_forget_old_declarations(timestamp with time zone)", "_forward_external_ids(bigint,bigint)",
+"_forward_side_rows(bigint,bigint,boolean)", "_forward_steps(bigint,bigint,integer)",
+"_free_slots(queue,text)", "_function_findings()", "_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_group_findings()", "_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
@@ -507,8 +507,9 @@ set local pgq_install.added_functions = '{
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parked_groups(queue,integer,timestamp with time zone)", "_parse_cron(text)",
 "_parse_cron_field(text,integer)", "_pass_to_predecessor(loose_end,bigint,boolean)",
-"_pause_end(bigint)", "_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)",
-"_pending_link_flags()", "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_pass_wait_deadline(bigint,text)", "_pause_end(bigint)", "_payload_bytes(jsonb,jsonb)",
+"_pending_cancellations(bigint)", "_pending_link_flags()",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
@@ -551,7 +552,7 @@ set local pgq_install.added_functions = '{
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
 "_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
-"_rejoin_absent_parent(bigint[],bigint)", "_release_advice_lock()",
+"_rejoin_absent_parent(bigint[],bigint)", "_relation_classes()", "_release_advice_lock()",
 "_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
 "_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
 "_released_failures(bigint)", "_remove_drained_lanes(bigint,integer)",
@@ -678,6 +679,7 @@ set local pgq_install.added_functions = '{
 "_yield_slot_to_children(bigint)", "_yields_external_ids(bigint,bigint[])",
 "ack(bigint,bigint,jsonb)", "ack_and_keep(bigint,bigint,interval,jsonb)",
 "ack_many(bigint[],bigint[],jsonb[])",
+"alter_group_limits(text,text,integer,integer,interval,text[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
 "announce_stop(bigint[],bigint[])", "begin_action(text)", "begin_step(bigint,bigint)",
 "blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
@@ -4698,6 +4700,7 @@ begin
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
+    '_forget_counted_starts(bigint,boolean)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
@@ -4760,6 +4763,7 @@ begin
     '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_parked_groups(queue,integer,timestamp with time zone)',
     '_pass_to_predecessor(loose_end,bigint,boolean)',
+    '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -4777,6 +4781,7 @@ begin
     '_record_discarded_jobs(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
+    '_relation_classes()',
     '_release_advice_lock()',
     '_requeue_late_jobs(bigint,bigint[])',
     '_reserve_writes(integer)',
@@ -4833,6 +4838,7 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
     'end_action(text,text)',
     'preview_cancel(bigint[])',
@@ -5535,6 +5541,7 @@ as $$
       ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
       ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
@@ -11532,7 +11539,9 @@ stable
 as $$
   select coalesce(
     -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
-    -- restored. After a downgrade, nothing records a discard, so check at least every 14 days.
+    -- restored. A discard misses an external id that a concurrent producer gives the job through
+    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
+    -- _with_postponed_side_rows requires.
     (select least(d.keep_until, clock + interval '14 days') from done_job d
      where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
      limit 1),
@@ -16859,6 +16868,38 @@ $$;
 
 comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+-- _forget_counted_starts: forgets the starts that count towards the rate limit of a live job's
+-- group, or else of its queue.
+--
+-- Locks:  those rows of group_throttle or throttle.
+-- Notes:  Only the test helpers of the Python package call this.
+create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if of_group then
+    delete from group_throttle t
+    using job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id) and t.group_key = j.group_key;
+  else
+    -- The row stays, because it also has the usage of max_running.
+    update throttle t
+    set counted_until = '{}', counted = '{}'
+    from job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+  end if;
+end
+$$;
+
+comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else of its queue.';
+
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
 --
@@ -17251,6 +17292,77 @@ end
 $$;
 
 comment on function _wake_postponed_jobs is 'Private: makes the jobs due that _hold_group has postponed beyond `after`. If `key` is null, it does so for all groups of the queue. Returns whether it found any.';
+
+-- alter_group_limits: changes some limits of one group, and keeps the others.
+--
+-- Locks:  as set_group_limits.
+-- Raises: as set_group_limits; 22023 for an unknown name in reset.
+create or replace function alter_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  reset text[] default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+  unknown text collate "default";
+  kept group_setting;
+begin
+  perform _check_caller('alter_group_limits');
+  perform _require_read_committed('alter_group_limits');
+  select r into unknown
+  from unnest(reset) r
+  where r is null or r not in ('group_limit', 'rate_limit', 'rate_interval')
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use group_limit, rate_limit or rate_interval.';
+  end if;
+  -- These are the locks of set_group_limits, so no other change falls between the read and it.
+  target := _lock_limits(queue, lifting => true);
+  select * into kept
+  from group_setting s
+  where s.queue_id = target.id and s.group_key = alter_group_limits.group_key collate "C";
+  return set_group_limits(queue, group_key,
+    coalesce(group_limit,
+      case when 'group_limit' = any (reset) then null else kept.group_limit end),
+    coalesce(rate_limit, case when 'rate_limit' = any (reset) then null else kept.rate_limit end),
+    coalesce(rate_interval,
+      case when 'rate_interval' = any (reset) then null else kept.rate_interval end));
+end
+$$;
+
+comment on function alter_group_limits is $comment$
+Changes some limits of one group, and keeps the others.
+
+Returns whether anything changed. A null argument leaves its limit unchanged. The ranges are those
+of `set_group_limits`.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: As in `set_group_limits`.
+  group_limit: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  reset: The names of the limits to remove, so that the queue's apply. A limit that is also given
+    gets that value.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_group_limits(
+    'emails', 'customer-7', group_limit => 5, reset => '{rate_limit}');
+  -- t
+$comment$;
 
 -- pause_group: stops claims from one group, until a time or until resume_group.
 --
@@ -26717,6 +26829,30 @@ end
 $$;
 
 comment on function _insert_step is 'Private: stores a step, wait or signal within the limits of its job. It returns false if the name is in use.';
+
+-- _pass_wait_deadline: moves the deadline of a job's wait into the past.
+--
+-- Locks:  the wait's row in job_step.
+-- Notes:  Only the test helpers of the Python package call this.
+create or replace function _pass_wait_deadline(job_id bigint, name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job_step s
+  set deadline = s.created_at
+  where s.job_id = _pass_wait_deadline.job_id and s.depth = 0 and not s.is_signal
+    and s.name = _pass_wait_deadline.name collate "C";
+end
+$$;
+
+comment on function _pass_wait_deadline is 'Private: moves the deadline of a job''s wait into the past.';
 
 -- _release_to_wait: releases a job until a deadline. It returns `waiting`, or `lost` if the lease
 -- has just expired.
@@ -36266,10 +36402,7 @@ $comment$;
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
 --         batch. The batches therefore end although jobs keep arriving or dying again.
 --         A result without rows ends the caller's loop, so a call must search until its batch is
---         full. The Python package divides that search among statements with a private form of
---         the cursor: the usual one or nothing, then "+", then the matches so far. Such a call may
---         pause. It then changes nothing, and returns one row that has only the next such cursor.
---         The package detects this ability by the name may_pause in the source.
+--         full. Only a caller that expects a pause, and says so with "+", gets one.
 create or replace function change_jobs(
   action text,
   filter jsonb,
@@ -36393,7 +36526,10 @@ To continue, commit and pass `next_cursor` as `cursor`, until it is null or ther
 enqueued after the first batch are not selected.
 
 A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
-can read all jobs. To limit the time of a statement, pass consecutive ranges of ids as `cursor`.
+can read all jobs. To limit the time of a statement, append `+` to the cursor of each batch, and
+begin with `+` alone. The search may then pause: the call changes nothing, and returns one row that
+has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
+where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
 
 `reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
 queue, and keeps their own settings. It selects only jobs that have older settings.
@@ -38328,6 +38464,50 @@ Example:
   select pgq_sql.repair();
 $comment$;
 
+-- _relation_classes: returns each table and sequence, except partitions, with its storage class and
+-- whether Django's flush empties it.
+--
+-- Notes:  A test fails for a relation that is missing here.
+--         A table with state of jobs must be emptied together with job after a crash, so it has
+--         class `jobs`. lane is logged because only create_queue adds the lane of priority 0, and a
+--         lane without jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id
+--         of a job on this shard.
+--         A flush keeps the sequences, and the tables that describe the installation and its
+--         queues. `make sql` copies the names of the others into the Python package.
+create or replace function _relation_classes()
+returns table (name text, class text, flushed boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select unnest(v.names), v.class, v.flushed
+  from (
+    values
+      ('jobs', true, array[
+        'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error', 'job_external_id',
+        'run_limit', 'suspect', 'passed_over', 'group_cursor', 'job_retention', 'dead_purge',
+        'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
+        'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
+        'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
+        'discarded_job', 'imported_job']),
+      ('jobs', false, array[
+        'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
+      ('logged', true, array[
+        'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
+        'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
+        'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
+        'operator_action']),
+      ('logged', false, array[
+        'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
+        'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor']),
+      ('unlogged', false, array[
+        'import_line', 'import_id'])
+  ) v (class, flushed, names)
+$$;
+
+comment on function _relation_classes is 'Private: returns each table and sequence, except partitions, with its storage class and whether Django''s flush empties it.';
+
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
 -- Locks:  as _sync_access_grants.
@@ -38377,55 +38557,6 @@ end
 $$;
 
 comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
-
--- _storage_classes: returns each table and sequence, and whether it is unlogged in an installation
--- with the given storage.
---
--- Notes:  A table with state of jobs must be emptied together with job, so it has class `jobs`.
---         Partitions have the class of their parent. A test fails for a relation that is missing
---         here.
---         lane is logged because only create_queue adds the lane of priority 0, and a lane without
---         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id of a job
---         on this shard.
-create or replace function _storage_classes(unlogged_jobs boolean)
-returns table (relation regclass, unlogged boolean)
-language sql
-stable
-set search_path from current
-set jit = off
-as $$
-  with recursive classified (relation, class) as (
-    select unnest(v.relations)::regclass::oid, v.class
-    from (
-      values
-        ('jobs', array[
-          'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error',
-          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
-          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
-        ('logged', array[
-          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
-          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause', 'death_count',
-          'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report', 'operator_action']),
-        ('unlogged', array['import_line', 'import_id'])
-    ) v (class, relations)
-    union all
-    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
-      p.class
-    from classified p
-  )
-  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
-  from classified c
-  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
-$$;
-
-comment on function _storage_classes is 'Private: returns each table and sequence, and whether it is unlogged in an installation with the given storage.';
 
 -- set_storage: makes the tables that hold jobs logged or unlogged.
 --
@@ -38640,6 +38771,31 @@ as $$
 $$;
 
 comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
+
+-- _storage_classes: returns each table and sequence, and whether it is unlogged in an installation
+-- with the given storage.
+--
+-- Notes:  _relation_classes has the classes. Partitions have the class of their parent.
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select r.name::regclass::oid, r.class from _relation_classes() r
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+comment on function _storage_classes is 'Private: returns each table and sequence, and whether it is unlogged in an installation with the given storage.';
 
 -- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
 create or replace function _storage_findings()

@@ -1351,6 +1351,33 @@ begin
 end
 $$;
 
+create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if of_group then
+    delete from group_throttle t
+    using job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id) and t.group_key = j.group_key;
+  else
+    -- The row stays, because it also has the usage of max_running.
+    update throttle t
+    set counted_until = '{}', counted = '{}'
+    from job j
+    where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+  end if;
+end
+$$;
+
+comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else of its queue.';
+
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -2003,6 +2030,179 @@ begin
 end
 $$;
 
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues_expecting_commits', 'function', '{worker}', '0007', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('report_schedules', 'function', '{worker}', '0013', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('report_outage', 'function', '{worker}', '0013', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('wait_advice', 'function', '{worker}', '0010', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('begin_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('end_action', 'function', '{control,admin}', '0013', 'custom'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_history', 'function', '{admin}', '0013', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
+        '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('dormant_schedules', 'view', '{observer,admin}', '0013', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
+
 create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql
@@ -2557,6 +2757,27 @@ begin
 end
 $$;
 
+create or replace function _next_side_row_check(
+  job_id bigint,
+  created_at timestamptz,
+  clock timestamptz
+)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select coalesce(
+    -- A done job stays until keep_until, or else appears in discarded_job. A cancelled one can be
+    -- restored. A discard misses an external id that a concurrent producer gives the job through
+    -- its dedup key, so check at least every 14 days. That also keeps the time finite, as
+    -- _with_postponed_side_rows requires.
+    (select least(d.keep_until, clock + interval '14 days') from done_job d
+     where d.id = _next_side_row_check.job_id and d.outcome = 'acked' and d.keep_until > clock
+     limit 1),
+    clock + case when created_at is null then interval '6 hours'
+      else greatest(least(4 * (clock - created_at), '24 hours'), '10 minutes') end)
+$$;
+
 create or replace function _own_objects()
 returns table (kind text, name text)
 language plpgsql
@@ -2613,6 +2834,7 @@ begin
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
+    '_forget_counted_starts(bigint,boolean)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
@@ -2675,6 +2897,7 @@ begin
     '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_parked_groups(queue,integer,timestamp with time zone)',
     '_pass_to_predecessor(loose_end,bigint,boolean)',
+    '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
@@ -2692,6 +2915,7 @@ begin
     '_record_discarded_jobs(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
+    '_relation_classes()',
     '_release_advice_lock()',
     '_requeue_late_jobs(bigint,bigint[])',
     '_reserve_writes(integer)',
@@ -2748,6 +2972,7 @@ begin
     '_writes_left()',
     '_writes_until(bigint)',
     '_yield_slot_to_children(bigint)',
+    'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
     'end_action(text,text)',
     'preview_cancel(bigint[])',
@@ -2823,6 +3048,26 @@ begin
   return found;
 end
 $$;
+
+create or replace function _pass_wait_deadline(job_id bigint, name text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job_step s
+  set deadline = s.created_at
+  where s.job_id = _pass_wait_deadline.job_id and s.depth = 0 and not s.is_signal
+    and s.name = _pass_wait_deadline.name collate "C";
+end
+$$;
+
+comment on function _pass_wait_deadline is 'Private: moves the deadline of a job''s wait into the past.';
 
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
 returns boolean
@@ -3249,6 +3494,40 @@ begin
   perform _park_dependents(ids);
 end
 $$;
+
+create or replace function _relation_classes()
+returns table (name text, class text, flushed boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select unnest(v.names), v.class, v.flushed
+  from (
+    values
+      ('jobs', true, array[
+        'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error', 'job_external_id',
+        'run_limit', 'suspect', 'passed_over', 'group_cursor', 'job_retention', 'dead_purge',
+        'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
+        'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
+        'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
+        'discarded_job', 'imported_job']),
+      ('jobs', false, array[
+        'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
+      ('logged', true, array[
+        'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
+        'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
+        'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
+        'operator_action']),
+      ('logged', false, array[
+        'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
+        'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor']),
+      ('unlogged', false, array[
+        'import_line', 'import_id'])
+  ) v (class, flushed, names)
+$$;
+
+comment on function _relation_classes is 'Private: returns each table and sequence, except partitions, with its storage class and whether Django''s flush empties it.';
 
 create or replace function _release_suspects(job_ids bigint[], worker text)
 returns bigint[]
@@ -4498,26 +4777,7 @@ set search_path from current
 set jit = off
 as $$
   with recursive classified (relation, class) as (
-    select unnest(v.relations)::regclass::oid, v.class
-    from (
-      values
-        ('jobs', array[
-          'job', 'dead_job', 'done_job', 'dedup', 'link', 'job_error',
-          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
-          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease', 'stopped_attempt', 'retry_state', 'discarded_job', 'imported_job']),
-        ('logged', array[
-          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
-          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'group_setting', 'pruned_pause', 'death_count',
-          'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report', 'operator_action']),
-        ('unlogged', array['import_line', 'import_id'])
-    ) v (class, relations)
+    select r.name::regclass::oid, r.class from _relation_classes() r
     union all
     select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
       p.class
@@ -5028,6 +5288,121 @@ as $$
 $$;
 
 comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
+
+create or replace function alter_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  reset text[] default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+  unknown text collate "default";
+  kept group_setting;
+begin
+  perform _check_caller('alter_group_limits');
+  perform _require_read_committed('alter_group_limits');
+  select r into unknown
+  from unnest(reset) r
+  where r is null or r not in ('group_limit', 'rate_limit', 'rate_interval')
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use group_limit, rate_limit or rate_interval.';
+  end if;
+  -- These are the locks of set_group_limits, so no other change falls between the read and it.
+  target := _lock_limits(queue, lifting => true);
+  select * into kept
+  from group_setting s
+  where s.queue_id = target.id and s.group_key = alter_group_limits.group_key collate "C";
+  return set_group_limits(queue, group_key,
+    coalesce(group_limit,
+      case when 'group_limit' = any (reset) then null else kept.group_limit end),
+    coalesce(rate_limit, case when 'rate_limit' = any (reset) then null else kept.rate_limit end),
+    coalesce(rate_interval,
+      case when 'rate_interval' = any (reset) then null else kept.rate_interval end));
+end
+$$;
+
+comment on function alter_group_limits is $comment$
+Changes some limits of one group, and keeps the others.
+
+Returns whether anything changed. A null argument leaves its limit unchanged. The ranges are those
+of `set_group_limits`.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: As in `set_group_limits`.
+  group_limit: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  reset: The names of the limits to remove, so that the queue's apply. A limit that is also given
+    gets that value.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_group_limits(
+    'emails', 'customer-7', group_limit => 5, reset => '{rate_limit}');
+  -- t
+$comment$;
+
+comment on function change_jobs is $comment$
+Applies an action to the next batch of the jobs that match a filter.
+
+Returns one row per job, in id order, including other members of a tree that is cancelled or
+redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+`redrive` and `replay` also restore the jobs that `on_dead` has cancelled, as the function `redrive`
+does. Those get the outcome `restored`, even if they are held for another failed job. The result
+lists about 1,000 of them, and omits those that are left to maintenance.
+
+`restore` does what `restore_job` does. The outcome is `restored` even if the job is suspended. The
+jobs that return with it have the outcome `dependent restored`, and about 1,000 are listed.
+
+To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
+enqueued after the first batch are not selected.
+
+A call reads jobs until it has `n` matches or has passed the cursor's last id, so a rare condition
+can read all jobs. To limit the time of a statement, append `+` to the cursor of each batch, and
+begin with `+` alone. The search may then pause: the call changes nothing, and returns one row that
+has only `next_cursor`. Pass that unchanged to continue the batch. It ends in `AFTER:LAST+IDS`,
+where AFTER is the id that the search has reached, and IDS its matches, separated by commas.
+
+`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
+queue, and keeps their own settings. It selects only jobs that have older settings.
+
+A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
+cursor that selects one id.
+
+Arguments:
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
+    `restore`, `reconfigure`, or `replay` for dead letters.
+  filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
+    `new_run_at` or `new_delay`.
+  cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
+    selects the ids above AFTER and up to LAST.
+  n: How many matching jobs to select, at least 1.
+  dry_run: Whether to return the rows without locking or changing any job.
+  cascade: Whether `cancel` includes descendants that do not match. `redrive` and `replay` ignore
+    it, and other actions require false.
+
+Errors: JQ001, JQ003, JQ005, 22023.
+
+Example:
+  select job_id, outcome
+  from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
+  -- 2 | cancelled
+$comment$;
 
 create or replace function count_matching(filter jsonb, bound integer default null)
 returns bigint

@@ -13,7 +13,7 @@ from . import Client
 from ._internal import joining
 
 # The setting ends with the transaction, so a pooler cannot pass it to another client.
-SET_SCOPE = "select pg_catalog.set_config('pgq_sql.read_queues', %(queues)s::text[]::text, true)"
+_SET_SCOPE = "select pg_catalog.set_config('pgq_sql.read_queues', %(queues)s::text[]::text, true)"
 
 
 @contextmanager
@@ -27,5 +27,5 @@ def on_shards_of(client: Client, *queues: str | None) -> Iterator[Client]:
         return
     with client._database.transaction() as conn:
         scoped = joining(client, lambda: conn)
-        scoped._database.query(SET_SCOPE, queues=list(queues))
+        scoped._database.query(_SET_SCOPE, queues=list(queues))
         yield scoped

@@ -119,6 +119,7 @@ as $$
       ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
       ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),

@@ -204,7 +204,7 @@ def add_child(cell, retried=False):
 
 
 @operation("pause_group", "pause_group resume_group", slow=True, limits=False)
-@operation("set_group_limits", "set_group_limits", slow=True, limits=True)
+@operation("set_group_limits", "set_group_limits alter_group_limits", slow=True, limits=True)
 def hold_group(cell, limits):
     """Hold the group of the job while a claim meets it, and restore the group's settings."""
     client, key = cell.client, cell.job().group_key or "g"
@@ -214,6 +214,7 @@ def hold_group(cell, limits):
         assert cell.run_round() == []
     if limits:
         assert client.set_group_limits(cell.q, key, rate_limit=7)
+        assert client.alter_group_limits(cell.q, key, rate_limit=8)
         names = ("group_limit", "rate_limit", "rate_interval")
         assert client.set_group_limits(cell.q, key, **{n: getattr(own, n, None) for n in names})
     if not paused:

@@ -273,6 +273,7 @@ def call_every_method(call, role, forever):
     record("blocked_groups")
     record("unblock_group", "q", SPECIAL)
     record("set_group_limits", "q", SPECIAL, rate_limit=record("unlimited"), rate_interval=SECOND)
+    record("alter_group_limits", "q", SPECIAL, group_limit=2, reset=["rate_limit"])
     record("pause_group", "q", SPECIAL)
     record("group_settings", "q")
     record("resume_group", "q", SPECIAL)

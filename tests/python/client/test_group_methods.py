@@ -24,6 +24,9 @@ def check_settings(client, queue):
     ]
     assert client.group_settings("other") == []
     assert client.resume_group(queue, "b")
+    assert client.alter_group_limits(queue, "a", group_limit=2, reset=["rate_limit"])
+    assert not client.alter_group_limits(queue, "a", group_limit=2)
+    assert client.group_settings(queue) == [GroupSettings(queue, "a", 2, None, MINUTE, False, None)]
     assert client.set_group_limits(queue, "a")
     assert client.group_settings() == []
 

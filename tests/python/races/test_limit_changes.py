@@ -189,6 +189,15 @@ def test_alter_queue_does_not_wait_for_a_claim_under_a_queue_limit(stage):
     assert stage.select("enqueue('q')", CLAIM) == []
 
 
+@endings
+def test_concurrent_changes_of_different_limits_of_a_group_both_apply(stage, commits):
+    first = "alter_group_limits('q', 'full', group_limit => 3)"
+    second = "alter_group_limits('q', 'full', rate_limit => 7)"
+    assert overlap(stage, first, second, commits=commits, waits=True) is True
+    limits = "array[group_limit, rate_limit] from group_settings where group_key = 'full'"
+    assert stage.select(limits) == [3 if commits else None, 7]
+
+
 @pytest.mark.parametrize("change", ["resume_group", "set_group_limits"])
 def test_a_waiting_change_observes_lock_timeout(stage, change):
     session, other = stage.session(), stage.session()

@@ -136,6 +136,7 @@ schedule_options
 unblock_group('b', 'g')
 unlimited()
 set_group_limits('a', 'h', 2, 5, '1 minute')
+alter_group_limits('a', 'h', rate_limit => 6, reset => array['group_limit'])
 pause_group('b', 'h', '2100-01-01')
 pause_group('missing', 'h')
 group_settings order by 1

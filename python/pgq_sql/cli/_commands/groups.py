@@ -7,7 +7,6 @@ import typer
 from ..._text._durations import format_duration
 from ..._text._group_reasons import group_reason
 from ...client import Client
-from ...client._group_limits import GROUP_LIMITS, edit_group_limits
 from ...client._shard_scope import on_shards_of
 from .._command import Invocation, Result, command
 from .._input.options import (
@@ -147,8 +146,11 @@ def set_limits(
 
     Where a group has no limit of its own, that of the queue applies.
     """
-    edits = limits | dict.fromkeys(names_to_reset(reset, GROUP_LIMITS, limits))
-    changed, now = edit_group_limits(ctx.client, queue, key, edits)
+    removed = names_to_reset(reset, LIMITS, limits)
+    changed = ctx.client.alter_group_limits(queue, key, **limits, reset=removed)
+    with on_shards_of(ctx.client, queue) as scoped:
+        settings = next((one for one in scoped.group_settings(queue) if one.group_key == key), None)
+    now = {name: getattr(settings, name) if settings else None for name in LIMITS}
     own = ", ".join(
         f"{name.replace('_', ' ')} {format_cell(format_limit(value))}"
         for name, value in now.items()

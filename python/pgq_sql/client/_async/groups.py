@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from uuid import UUID
 
@@ -64,6 +65,26 @@ class ControllingGroups(BaseClient):
         """
         changed: bool = await self._value(
             conn, "set_group_limits", **sql_arguments("set_group_limits", locals())
+        )
+        return changed
+
+    async def alter_group_limits(
+        self,
+        queue: str,
+        group_key: str | int | UUID,
+        *,
+        group_limit: int | None = None,
+        rate_limit: int | None = None,
+        rate_interval: timedelta | None = None,
+        reset: Sequence[str] | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> bool:
+        """Change the given limits of one group. Return False if nothing changed.
+
+        `reset` lists the limits to remove.
+        """
+        changed: bool = await self._value(
+            conn, "alter_group_limits", **sql_arguments("alter_group_limits", locals())
         )
         return changed
 

@@ -8,7 +8,6 @@ from typing import Any
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ...client._group_limits import edit_group_limits
 from .._common import _format
 from .._common._outcomes import Outcome, Result
 from .._common._queries import Row, client_of, integer, select
@@ -37,6 +36,9 @@ _LIMITS = {
         "interval",
     ),
 }
+_ALTER = """{schema}.alter_group_limits(%(queue)s::text, %(group_key)s::text,
+  %(group_limit)s::integer, %(rate_limit)s::integer, %(rate_interval)s::interval,
+  %(reset)s::text[]) changed"""
 _PAUSE = """{schema}.pause_group(%(queue)s::text, %(group_key)s::text,
   %(until)s::timestamptz, %(duration)s::interval) changed"""
 
@@ -110,9 +112,11 @@ def ask_limits(request: Request) -> Response:
 
 def limits(request: Request) -> Result:
     """Change the limits that the user edited, and keep the others."""
-    result, edited = _result(request), edits(request, _LIMITS)
-    changed, _ = edit_group_limits(client_of(request), *named(request), edited)
-    return result(saved(changed), **edited)
+    result, (queue, key), edited = _result(request), named(request), edits(request, _LIMITS)
+    values = {name: edited.get(name) for name in _LIMITS}
+    values["reset"] = [name for name, value in edited.items() if value is None]
+    (row,) = select(request, ["changed"], _ALTER, None, queue=queue, group_key=key, **values)
+    return result(saved(row["changed"]), **edited)
 
 
 def ask_remove_limits(request: Request) -> Response:
