@@ -211,6 +211,7 @@ CALLS = {
     "pause_group": "pause_group('q', 'g')",
     "resume_group": "resume_group('q', 'paused')",
     "set_group_limits": "set_group_limits('q', 'g', 2, 10)",
+    "alter_group_limits": "alter_group_limits('q', 'g', rate_limit => 10)",
     "largest_groups": [
         "largest_groups('plain')",
         Grows("largest_groups('q')", "it reads up to 1,000 groups and 500 pages of all jobs"),
