@@ -19,6 +19,7 @@ from .._input.options import (
     names_to_reset,
 )
 from .._input.pauses import Duration, Until, check_end
+from .._operations import reads
 from .._output.messages import print_note
 from .._output.tables import Table
 from .._output.values import escape, format_cell, format_limit
@@ -148,9 +149,7 @@ def set_limits(
     """
     removed = names_to_reset(reset, LIMITS, limits)
     changed = ctx.client.alter_group_limits(queue, key, **limits, reset=removed)
-    with on_shards_of(ctx.client, queue) as scoped:
-        settings = next((one for one in scoped.group_settings(queue) if one.group_key == key), None)
-    now = {name: getattr(settings, name) if settings else None for name in LIMITS}
+    now = reads.group_limits(ctx.client, queue, key)
     own = ", ".join(
         f"{name.replace('_', ' ')} {format_cell(format_limit(value))}"
         for name, value in now.items()
