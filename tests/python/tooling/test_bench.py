@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from bench import instructions
+from bench import compare_results, instructions
 from bench.harness import contenders, migration, node, task_queues
 from bench.harness.pgbench import pgbench
 from bench.harness.server import ROOT, Server
@@ -187,6 +187,16 @@ def test_instructions_are_not_counted_if_a_constant_is_missing(monkeypatch):
     monkeypatch.setitem(instructions.WIDENED, "_time_bucket", ("'1 ms'", "'1 day'"))
     with pytest.raises(SystemExit, match="of _time_bucket with '1 ms', but found 0"):
         instructions.widened_schema(instructions.TREE)
+
+
+@pytest.mark.slow
+def test_results_differ_only_if_the_schemas_do():
+    script = compare_results.repeatable_schema(compare_results.TREE)
+    changed = script + "alter table pgq_sql.job alter id restart with 100;"
+    with Server.temporary(**compare_results.SETTINGS) as server:
+        assert compare_results.compare(server, [script, script], 1, 60)["enqueue", "inserted"]
+        with pytest.raises(SystemExit, match=r"seed 1, step \d+: difference in the result"):
+            compare_results.compare(server, [script, changed], 1, 60)
 
 
 def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
