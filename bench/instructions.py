@@ -118,6 +118,36 @@ PHASES = (
     {"sweep without work": "sweep()"},
     {"_sweep_lane without work": "_sweep_lane(pgq_sql._lane_id(1), 100, false)"},
 )
+LATER_ID = 1_000_000
+"""The ids of the jobs of LATER_PHASES follow this one."""
+LATER_SETTINGS = "visibility_timeout => '1 hour', keep_done => '0'"
+
+
+def later_job(phase: int) -> str:
+    """Return the id and token of a call's job, from one of the LATER_PHASES that enqueue."""
+    return f"$1 + {LATER_ID + phase * CALLS}, 1"
+
+
+# These run last and create their own queues, so that they do not affect the other counts.
+LATER_PHASES = (
+    {"": f"create_queue('later', {LATER_SETTINGS})"},
+    {"": f"create_queue('slots', {LATER_SETTINGS}, group_limit => 3)"},
+    {"": "enqueue('later', group_key => $1::text)"},
+    {"": "claim('later', 'w')", "retry, group": f"retry({later_job(0)}, 'failed')"},
+    {"": "purge_queue('later')"},
+    {"": "enqueue('later')"},
+    {"": "claim('later', 'w')", "release": f"release({later_job(1)})"},
+    {"": "purge_queue('later')"},
+    # In the counted calls, the group has one or two running jobs.
+    {"": "enqueue('slots', group_key => ($1 % 5)::text)"},
+    {"claim, several slots": "claim('slots', 'w')"},
+    {"": f"ack({later_job(2)})"},
+    # The first claim takes the group's slot, and a later one parks the other jobs.
+    {"": "enqueue_many('later', '{1,2}', group_keys => '{a,a}')"},
+    {"": "claim('later', 'w')"},
+    {"ack, parked group": f"ack({later_job(3)})", "claim, parked group": "claim('later', 'w')"},
+    {"": f"cancel($1 + {LATER_ID + 4 * CALLS})"},
+)
 # The overhead of enqueue_many depends on the payload, because it measures the length of its text.
 BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOAD}, '{{100}}')"}
 # Under callgrind, a call would cross into the next time bucket or run maintenance. The clock must
@@ -149,12 +179,17 @@ def widened_schema(revision: str) -> str:
 
 def phases() -> Iterator[dict[str, str]]:
     """Yield the statements of each phase by name."""
-    for phase in PHASES:
-        yield {name: f"select r is null from pgq_sql.{call} r" for name, call in phase.items()}
+
+    def selects(phase: dict[str, str]) -> dict[str, str]:
+        return {name: f"select r is null from pgq_sql.{call} r" for name, call in phase.items()}
+
+    yield from map(selects, PHASES)
     for kind, payloads in BATCHES.items():
         many = f"select job_id from pgq_sql.enqueue_many('other', {payloads})"
         bare = bare_insert(payloads, queue_id=OTHER, clock="pgq_sql._now()")
         yield {f"enqueue_many of 100 {kind}": many, f"bare insert of 100 {kind}": bare}
+    yield {"": f"select setval('pgq_sql.job_id_seq', {LATER_ID})"}
+    yield from map(selects, LATER_PHASES)
 
 
 def statements(chosen: Iterable[dict[str, str]]) -> Iterator[tuple[str | None, str]]:
