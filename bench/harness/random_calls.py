@@ -74,7 +74,7 @@ class RandomCalls:
         self.call("create_queue", "failures", expires_in="1 min", keep_dead="1 min")
         frequencies = {self.enqueue: 7, self.claim: 7, self.settle: 6, self.use_lease: 3}
         frequencies |= {self.wait: 4, self.inspect: 5, self.control: 2, self.administer: 2}
-        frequencies |= {self.sweep: 1, self.wake_parent: 1, self.overlap: 1, self.explain_all: 1}
+        frequencies |= {self.sweep: 1, self.wake_parent: 2, self.overlap: 1, self.explain_all: 1}
         frequencies |= {self.crowd_group: 1}
         while self.target.step < calls:
             self.replace_queues()
@@ -313,7 +313,7 @@ class RandomCalls:
             self.remember(self.call("claim", queue, "w"))
             return self.leases[-1]
 
-        parent = start(priority=5, group_key=self.group() if self.chance(0.4) else None)
+        parent = start(priority=5, group_key=self.group() if self.chance(0.25) else None)
         child = start(priority=6, parent_id=parent[0])
         self.call("wait_for", *parent, "early", "1 hour")
         self.call("signal", parent[0], "early")
