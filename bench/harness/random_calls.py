@@ -142,7 +142,8 @@ class RandomCalls:
             self.shares["dedup"] = 0.9
         for queue, own in ((self.queues[1], {}), (self.queues[0], kind)):
             slots = self.pick([1, 1, 2, 3, 2**31 - 1])
-            settings = self.some(QUEUE, 0.2) | own | {"options": self.some(QUEUE_OPTIONS, 0.25)}
+            settings: Row = self.some(QUEUE, 0.2) | own
+            settings["options"] = self.some(QUEUE_OPTIONS, 0.25)
             if not self.call("create_queue", queue, group_limit=slots, **settings):
                 self.call("create_queue", queue)
 
@@ -307,7 +308,7 @@ class RandomCalls:
         """Wake a waiting parent before its child ends, and then end the parent's lease."""
         queue = self.queue()
 
-        def start(**named: object) -> tuple[int, int]:
+        def start(**named: Any) -> tuple[int, int]:
             if named:
                 self.call("enqueue", queue, **named)
             self.remember(self.call("claim", queue, "w"))
