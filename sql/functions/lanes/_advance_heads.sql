@@ -1,5 +1,5 @@
 -- _advance_heads: advances the head of each lane of a queue in which claims have progressed. It
--- returns whether a head is behind, that is, still within a run of expired jobs.
+-- returns whether a head is behind, that is, still within a run of jobs past their expires_at.
 --
 -- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
 -- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.

@@ -4,6 +4,8 @@
 -- Notes:  The delay is constant (fixed), delay * attempt (linear) or delay * factor ^ (attempt - 1)
 --         (exponential). The comparison with the cap uses logarithms because power() can overflow.
 --         Jitter is applied after the cap, so that capped jobs do not all retry at once.
+--         _sum_of_delays has the sum of these delays, for retry_for. The valid kinds are listed in
+--         _check_run_options, in a constraint of table queue, and in words.py.
 create or replace function _backoff(
   attempt integer,
   backoff text,
