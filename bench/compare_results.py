@@ -32,8 +32,10 @@ REPLACED = {
     "pg_current_xact_id()::text::bigint": f"(0 * pg_current_xact_id()::text::bigint + {XACT})",
     "pg_current_xact_id_if_assigned()::text::bigint": XACT,
     "pg_snapshot_xmax(pg_current_snapshot())::text::bigint": XACT,
+    # The simulated clock gives a batch one time of expiry, and an index orders ties by ctid.
+    "order by j.expires_at\n": "order by j.expires_at, j.id\n",
 }
-"""The expressions that read the time or a transaction id, and their replacements."""
+"""The code that depends on the time, a transaction id or a row's location, and its replacement."""
 
 TABLES = """select relname from pg_class
     where relnamespace = 'pgq_sql'::regnamespace and relkind in ('r', 'p') and not relispartition
