@@ -334,7 +334,7 @@ set local pgq_install.added_functions = '{
 "_due_before_wait(bigint,timestamp with time zone)",
 "_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)",
 "_duration_option(jsonb,text,boolean)", "_early_objects()",
-"_end_leases(bigint[],interval[],text[],boolean,boolean)", "_end_of_waits(bigint,text[])",
+"_end_leases(bigint[],interval[],text[],bigint[],boolean)", "_end_of_waits(bigint,text[])",
 "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)", "_ended_transactions()",
 "_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
 "_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
@@ -432,7 +432,8 @@ set local pgq_install.added_functions = '{
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
 "_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
-"_job_backoff(job,queue,integer)", "_job_bytes(bigint)",
+"_job_backoff(integer,text,double precision,interval,interval,numrange,queue)",
+"_job_bytes(bigint)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -4689,7 +4690,7 @@ begin
     '_drop_queue(queue,boolean)',
     '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
     '_early_objects()',
-    '_end_leases(bigint[],interval[],text[],boolean,boolean)',
+    '_end_leases(bigint[],interval[],text[],bigint[],boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
     '_evaluate_dependencies(bigint[],bigint)',
@@ -4728,7 +4729,7 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
-    '_job_backoff(job,queue,integer)',
+    '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
@@ -6534,10 +6535,12 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= coalesce(_lease_end(j), _now())
+        and r.deadline <= coalesce(j.lease_end, _now())
     ), _expiry_error())
-    from job j
-    where j.id = any (job_ids)
+    from (
+      select x.id, x.token, _lease_end(x) as lease_end from job x where x.id = any (job_ids)
+      offset 0
+    ) j
     order by j.id);
 end
 $$;
@@ -6626,6 +6629,8 @@ comment on function _flag_side_rows is 'Private: makes _has_side_rows true for j
 --
 -- Notes:  A job keeps its position when it is parked, unparked, retried or released. Those change
 --         run_at, and save the position in resume_at. The index job_line has the same expression.
+--         The value is also compared with the clock and the queue's tail, so it must be a time.
+--         _next_in_groups gives slots to the jobs that have started before it applies this order.
 create or replace function _group_position(j job)
 returns timestamptz
 language sql
@@ -7184,7 +7189,9 @@ begin
   insert into crash_count (job_id, token, crashed_at, attempt, crashes)
   select j.id, j.token, _now(), j.attempt, 1 + coalesce((
     select c.crashes from crash_count c
-    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+    where c.job_id = j.id and exists (
+      select from job x where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      offset 0)), 0)
   from job j
   where j.id = any (job_ids)
   -- An import can bring a job back with an earlier token.
@@ -10238,7 +10245,7 @@ $$;
 comment on function _add_lane is 'Private: inserts a lane unless it exists with the given flags.';
 
 -- _advance_heads: advances the head of each lane of a queue in which claims have progressed. It
--- returns whether a head is behind, that is, still within a run of expired jobs.
+-- returns whether a head is behind, that is, still within a run of jobs past their expires_at.
 --
 -- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
 -- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
@@ -10344,7 +10351,7 @@ begin
 end
 $$;
 
-comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of expired jobs.';
+comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of jobs past their expires_at.';
 
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
@@ -17455,7 +17462,7 @@ begin
   if not found then
     return false;
   end if;
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;
@@ -17537,7 +17544,7 @@ begin
     return false;
   end if;
   -- Jobs that were parked or postponed under the old limits may now be able to run.
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;
@@ -21628,6 +21635,8 @@ comment on function _ack_remaining is 'Private: acks the items that the DELETE o
 -- Notes:  The delay is constant (fixed), delay * attempt (linear) or delay * factor ^ (attempt - 1)
 --         (exponential). The comparison with the cap uses logarithms because power() can overflow.
 --         Jitter is applied after the cap, so that capped jobs do not all retry at once.
+--         _sum_of_delays has the sum of these delays, for retry_for. The valid kinds are listed in
+--         _check_run_options, in a constraint of table queue, and in words.py.
 create or replace function _backoff(
   attempt integer,
   backoff text,
@@ -21725,20 +21734,21 @@ $$;
 
 comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
 
--- _end_leases: ends the leases of jobs that will run again, and returns their ids in ascending
--- order. Every retry, release and recovery of an expired lease does so here.
+-- _end_leases: ends the leases of jobs and returns the jobs to their queues. It returns their ids
+-- in ascending order. Every retry, release and recovery of an expired lease does so here.
 --
 -- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
 -- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
---         delays and errors parallel ids. A null error keeps the job's last one.
---         With `refund`, the lease uses no attempt, and a null delay means none. Otherwise the
---         attempt has failed, and a null delay means the job's backoff.
+--         delays and errors parallel ids. A null delay means the job's backoff, and a null error
+--         keeps its last one. The jobs in `refunded`, which must ascend too, use no attempt.
 --         `expired` means that a sweep ends the leases, instead of their consumer.
+--         A job that ends is deleted instead. A parent that runs again after its children is
+--         reinserted by _reinsert_parents. _release_to_wait may free the slot that is kept here.
 create or replace function _end_leases(
   ids bigint[],
   delays interval[],
   errors text[],
-  refund boolean,
+  refunded bigint[],
   expired boolean default false
 )
 returns bigint[]
@@ -21761,12 +21771,12 @@ begin
     set lease_until = null,
       worker = null,
       -- The token is not refunded, because a fencing token must never decrease.
-      attempt = j.attempt - refund::integer,
+      attempt = j.attempt - _is_in_sorted(j.id, refunded)::integer,
       last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
-      run_at = _batch_clock(stamp) + coalesce(
-        _fixed_interval(delays[width_bucket(j.id, ids)]),
-        case when refund then interval '0' end,
-        (select _job_backoff(j, q, j.attempt) from queue q where q.version = j.settings)),
+      run_at = _batch_clock(stamp) + coalesce(_fixed_interval(delays[width_bucket(j.id, ids)]), (
+        select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
+          j.retry_max_delay, j.retry_jitter, q)
+        from queue q where q.version = j.settings)),
       -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
@@ -21783,10 +21793,11 @@ begin
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
   -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
-  if woken_parents is not null and (refund or not expired) then
+  if woken_parents is not null then
     update job j
     set children = null, turn = coalesce(j.turn, _turn_queued())
     where j.id = any (woken_parents)
+      and (not expired or _is_in_sorted(j.id, refunded))
       and exists (select from link l where l.job_id = j.id and l.child offset 0)
       and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
   end if;
@@ -21794,7 +21805,7 @@ begin
 end
 $$;
 
-comment on function _end_leases is 'Private: ends the leases of jobs that will run again, and returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
+comment on function _end_leases is 'Private: ends the leases of jobs and returns the jobs to their queues. It returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
 
 -- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
 -- _sort_batch.
@@ -22239,7 +22250,7 @@ begin
 
   -- 4. Retry the others.
   if not is_final then
-    retried := _end_leases(failed.ids, failed.delays, failed.errors, refund => false);
+    retried := _end_leases(failed.ids, failed.delays, failed.errors, refunded => null);
     -- These jobs have the error text of an expired lease, but must not count as crashed.
     if failed.ambiguous is not null then
       perform _record_reported_failures(failed.ambiguous);
@@ -23282,7 +23293,8 @@ begin
     bool_or(x.dedup_key is not null) as has_keys
   into held
   from (
-    select j.id, j.dedup_key, delays[_input_index(j.id, batch.ids, batch.indexes)] as delay
+    select j.id, j.dedup_key,
+      coalesce(delays[_input_index(j.id, batch.ids, batch.indexes)], '0') as delay
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -23291,7 +23303,7 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update
   ) x;
-  released := _end_leases(held.ids, held.delays, null, refund => true);
+  released := _end_leases(held.ids, held.delays, null, refunded => held.ids);
   if held.has_keys then
     cancelled := _cancel_superseded(released, null);
   end if;
@@ -23752,21 +23764,29 @@ Example:
   -- saved
 $comment$;
 
--- _job_backoff: returns the delay after a job's failed attempt. A setting that the job does not
--- have comes from `settings`, the version of its queue at enqueue.
-create or replace function _job_backoff(j job, settings queue, attempt integer)
+-- _job_backoff: returns the delay after a job's failed attempt, given its own retry settings. One
+-- that is null comes from `settings`, the version of its queue at enqueue.
+create or replace function _job_backoff(
+  attempt integer,
+  backoff text,
+  factor double precision,
+  delay interval,
+  max_delay interval,
+  jitter numrange,
+  settings queue
+)
 returns interval
 language sql
 volatile
 return _backoff(
   attempt,
-  coalesce(j.retry_backoff, settings.retry_backoff),
-  coalesce(j.retry_factor, settings.retry_factor),
-  coalesce(j.retry_delay, settings.retry_delay),
-  _max_retry_delay(j.retry_delay, j.retry_max_delay, settings),
-  coalesce(j.retry_jitter, settings.retry_jitter));
+  coalesce(backoff, settings.retry_backoff),
+  coalesce(factor, settings.retry_factor),
+  coalesce(delay, settings.retry_delay),
+  _max_retry_delay(delay, max_delay, settings),
+  coalesce(jitter, settings.retry_jitter));
 
-comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt. A setting that the job does not have comes from `settings`, the version of its queue at enqueue.';
+comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt, given its own retry settings. One that is null comes from `settings`, the version of its queue at enqueue.';
 
 -- queues: queues and their current settings.
 create or replace view queues as
@@ -27316,7 +27336,10 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _job_backoff(held, q, attempts) into delay from queue q where q.version = held.settings;
+  select _job_backoff(attempts, held.retry_backoff, held.retry_factor, held.retry_delay,
+    held.retry_max_delay, held.retry_jitter, q)
+  into delay
+  from queue q where q.version = held.settings;
 end
 $$;
 
@@ -38039,7 +38062,7 @@ declare
   clock constant timestamptz := _now();
   target constant queue := _find_queue(largest_groups.queue);
   tail constant timestamptz := _queue_tail(target.id, clock);
-  keys text[];
+  keys text[] collate "C";
   complete boolean;
   sizes bigint[];
   share integer := 0;
@@ -41899,7 +41922,9 @@ begin
     from job j
     cross join lateral (
       select * from crash_count i
-      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      where i.job_id = j.id and exists (
+        select from job x where x.id = i.job_id and _crash_count_applies(x, i.token, i.attempt)
+        offset 0)
       offset 0
     ) c
     where j.id = any (job_ids)
@@ -42010,9 +42035,9 @@ comment on function _recover_late_jobs is 'Private: recovers up to n jobs that t
 --
 -- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _end_leases. The
 --         caller has locked the jobs.
--- Notes:  failed has the ids of the expired leases that use their attempts, and errors has their
---         errors. The caller may have ended some of these jobs, which `retryable` then omits.
---         failed and refunded must ascend.
+-- Notes:  `failed` has the ids of the expired leases that use their attempts, and `errors` their
+--         errors. `refunded` has the others. Both must ascend. `failed` also has the jobs that have
+--         died or were cancelled, which `retryable` omits.
 create or replace function _recover_leases(
   retryable bigint[],
   failed bigint[],
@@ -42039,18 +42064,19 @@ declare
   stopped constant bigint[] := array(
     select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
   crashed constant bigint[] := array(select unnest(unrenewed) except select unnest(stopped));
-  -- An overdue job gets its backoff, as after any failure. The others are due at once.
-  delays constant interval[] := array(
-    select case when u.id <> all (overdue) then interval '0' end from unnest(failed) u (id));
 begin
   perform _record_suspects(crashed);
   perform _record_crashes(crashed);
   perform _record_stopped_attempts(stopped);
-  if refunded <> '{}' then
-    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
-    perform _end_leases(refunded, null, null, refund => true, expired => true);
-  end if;
-  perform _end_leases(failed, delays, errors, refund => false, expired => true);
+  perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  perform _end_leases(
+    array_agg(u.id order by u.id),
+    -- An overdue job gets its backoff, as after any failure. The others are due at once.
+    array_agg(case when u.id <> all (overdue) then interval '0' end order by u.id),
+    array_agg(case when _is_in_sorted(u.id, failed) then errors[width_bucket(u.id, failed)] end
+      order by u.id),
+    refunded, expired => true)
+  from unnest(retryable) u (id);
 end
 $$;
 
@@ -43173,8 +43199,8 @@ comment on function _claim_must_maintain is 'Private: returns whether a claim ma
 -- proceed.
 --
 -- Locks:  as _is_maintained_by_others and _maintain_for_claim.
--- Notes:  This is the only call from a claim into maintenance. The planner inlines it, so a claim
---         without maintenance calls no function.
+-- Notes:  This is the only place where a claim runs maintenance. The planner inlines it, so a
+--         claim without maintenance calls no function.
 create or replace function _maintain_if_due(queue_id bigint)
 returns boolean
 language sql
@@ -43628,13 +43654,14 @@ begin
           from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
       end as failing_since
     from (
-      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      select j.id, j.run_at, j.last_error, j.lease_until,
+        _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
       where j.id = any (array(
         select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
-    order by 2 desc nulls first
+    order by 2 desc nulls first, s.run_at
     limit 1
   ) holder
   where holder.failing_since < latest_start;
@@ -47832,7 +47859,7 @@ begin
   may_proceed := case when n > 0 then _maintain_if_due(id) end;
   if may_proceed is not null then
     if not may_proceed then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      -- The watermark is within a long run of jobs past expires_at, which this claim would read.
       return;
     end if;
     -- Maintenance may have added jobs, such as the queue's first one with a group.
@@ -48802,7 +48829,10 @@ begin
   if target.paused then
     return;
   end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
   write_limit := _write_limit_for(n, write_limit);
 
   for round in 1..max_rounds loop

@@ -133,6 +133,8 @@ begin
 end
 $$;
 
+comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of jobs past their expires_at.';
+
 create or replace function _advance_sweep_cursor(
   visited bigint[],
   ends_pass boolean,
@@ -321,7 +323,7 @@ begin
   may_proceed := case when n > 0 then _maintain_if_due(id) end;
   if may_proceed is not null then
     if not may_proceed then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      -- The watermark is within a long run of jobs past expires_at, which this claim would read.
       return;
     end if;
     -- Maintenance may have added jobs, such as the queue's first one with a group.
@@ -520,7 +522,7 @@ create or replace function _end_leases(
   ids bigint[],
   delays interval[],
   errors text[],
-  refund boolean,
+  refunded bigint[],
   expired boolean default false
 )
 returns bigint[]
@@ -543,12 +545,12 @@ begin
     set lease_until = null,
       worker = null,
       -- The token is not refunded, because a fencing token must never decrease.
-      attempt = j.attempt - refund::integer,
+      attempt = j.attempt - _is_in_sorted(j.id, refunded)::integer,
       last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
-      run_at = _batch_clock(stamp) + coalesce(
-        _fixed_interval(delays[width_bucket(j.id, ids)]),
-        case when refund then interval '0' end,
-        (select _job_backoff(j, q, j.attempt) from queue q where q.version = j.settings)),
+      run_at = _batch_clock(stamp) + coalesce(_fixed_interval(delays[width_bucket(j.id, ids)]), (
+        select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
+          j.retry_max_delay, j.retry_jitter, q)
+        from queue q where q.version = j.settings)),
       -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
@@ -565,10 +567,11 @@ begin
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
   -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
-  if woken_parents is not null and (refund or not expired) then
+  if woken_parents is not null then
     update job j
     set children = null, turn = coalesce(j.turn, _turn_queued())
     where j.id = any (woken_parents)
+      and (not expired or _is_in_sorted(j.id, refunded))
       and exists (select from link l where l.job_id = j.id and l.child offset 0)
       and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
   end if;
@@ -576,7 +579,7 @@ begin
 end
 $$;
 
-comment on function _end_leases is 'Private: ends the leases of jobs that will run again, and returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
+comment on function _end_leases is 'Private: ends the leases of jobs and returns the jobs to their queues. It returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
 
 create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
 returns void
@@ -1035,6 +1038,34 @@ begin
       and h.run_at <= clock
       and h.lease_until <= clock
     limit 10::bigint * n);
+end
+$$;
+
+create or replace function _expiry_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select coalesce((
+      select format(
+        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
+      from run_limit r
+      where r.job_id = j.id
+        and r.token = j.token
+        and r.deadline <= coalesce(j.lease_end, _now())
+    ), _expiry_error())
+    from (
+      select x.id, x.token, _lease_end(x) as lease_end from job x where x.id = any (job_ids)
+      offset 0
+    ) j
+    order by j.id);
 end
 $$;
 
@@ -1759,13 +1790,14 @@ begin
           from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
       end as failing_since
     from (
-      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      select j.id, j.run_at, j.last_error, j.lease_until,
+        _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
       where j.id = any (array(
         select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
-    order by 2 desc nulls first
+    order by 2 desc nulls first, s.run_at
     limit 1
   ) holder
   where holder.failing_since < latest_start;
@@ -2210,19 +2242,27 @@ immutable
 return _fits(payload, max_payload) is true
   and (jsonb_typeof(headers) = 'object' and _fits(headers, max_payload)) is not false;
 
-create or replace function _job_backoff(j job, settings queue, attempt integer)
+create or replace function _job_backoff(
+  attempt integer,
+  backoff text,
+  factor double precision,
+  delay interval,
+  max_delay interval,
+  jitter numrange,
+  settings queue
+)
 returns interval
 language sql
 volatile
 return _backoff(
   attempt,
-  coalesce(j.retry_backoff, settings.retry_backoff),
-  coalesce(j.retry_factor, settings.retry_factor),
-  coalesce(j.retry_delay, settings.retry_delay),
-  _max_retry_delay(j.retry_delay, j.retry_max_delay, settings),
-  coalesce(j.retry_jitter, settings.retry_jitter));
+  coalesce(backoff, settings.retry_backoff),
+  coalesce(factor, settings.retry_factor),
+  coalesce(delay, settings.retry_delay),
+  _max_retry_delay(delay, max_delay, settings),
+  coalesce(jitter, settings.retry_jitter));
 
-comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt. A setting that the job does not have comes from `settings`, the version of its queue at enqueue.';
+comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt, given its own retry settings. One that is null comes from `settings`, the version of its queue at enqueue.';
 
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -2823,7 +2863,7 @@ begin
     '_drop_queue(queue,boolean)',
     '_due_in_lane(bigint,timestamp with time zone,bigint,timestamp with time zone)',
     '_early_objects()',
-    '_end_leases(bigint[],interval[],text[],boolean,boolean)',
+    '_end_leases(bigint[],interval[],text[],bigint[],boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
     '_evaluate_dependencies(bigint[],bigint)',
@@ -2862,7 +2902,7 @@ begin
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
-    '_job_backoff(job,queue,integer)',
+    '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
@@ -3196,6 +3236,88 @@ as $$
   ) ready
 $$;
 
+create or replace function _record_crashes(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_crash_counts(1000 + cardinality(job_ids));
+
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select j.id, j.token, _now(), j.attempt, 1 + coalesce((
+    select c.crashes from crash_count c
+    where c.job_id = j.id and exists (
+      select from job x where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      offset 0)), 0)
+  from job j
+  where j.id = any (job_ids)
+  -- An import can bring a job back with an earlier token.
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _record_stopped_attempts(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  with_crashes bigint[];
+  suspects bigint[];
+begin
+  insert into stopped_attempt (job_id, number)
+  select u.id, latest.number
+  from unnest(job_ids) u (id)
+  cross join lateral (
+    select e.number from job_error e where e.job_id = u.id order by e.number desc limit 1
+  ) latest
+  -- An import can bring a job back with a shorter history.
+  on conflict do nothing;
+
+  with carried as (
+    insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+    select j.id, j.token, c.crashed_at, j.attempt, c.crashes
+    from job j
+    cross join lateral (
+      select * from crash_count i
+      where i.job_id = j.id and exists (
+        select from job x where x.id = i.job_id and _crash_count_applies(x, i.token, i.attempt)
+        offset 0)
+      offset 0
+    ) c
+    where j.id = any (job_ids)
+    -- An import can bring a job back with an earlier token.
+    on conflict do nothing
+    returning job_id
+  ), still_suspected as (
+    update suspect s
+    set attempt = s.attempt + 1, holder = null
+    where s.job_id = any (job_ids)
+      and s.attempt = (select j.attempt from job j where j.id = s.job_id)
+      -- A row without a limit only records that an attempt did not crash.
+      and s.max_held < _max_integer()
+    returning s.job_id
+  )
+  select array(select * from carried), array(select * from still_suspected)
+  into with_crashes, suspects;
+
+  -- The other jobs get the error of an expired lease too, but their next crash is their first.
+  perform _record_reported_failures(
+    array(select unnest(job_ids) except select unnest(with_crashes || suspects)));
+end
+$$;
+
 create or replace function _recover_late_jobs(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -3279,18 +3401,19 @@ declare
   stopped constant bigint[] := array(
     select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
   crashed constant bigint[] := array(select unnest(unrenewed) except select unnest(stopped));
-  -- An overdue job gets its backoff, as after any failure. The others are due at once.
-  delays constant interval[] := array(
-    select case when u.id <> all (overdue) then interval '0' end from unnest(failed) u (id));
 begin
   perform _record_suspects(crashed);
   perform _record_crashes(crashed);
   perform _record_stopped_attempts(stopped);
-  if refunded <> '{}' then
-    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
-    perform _end_leases(refunded, null, null, refund => true, expired => true);
-  end if;
-  perform _end_leases(failed, delays, errors, refund => false, expired => true);
+  perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  perform _end_leases(
+    array_agg(u.id order by u.id),
+    -- An overdue job gets its backoff, as after any failure. The others are due at once.
+    array_agg(case when u.id <> all (overdue) then interval '0' end order by u.id),
+    array_agg(case when _is_in_sorted(u.id, failed) then errors[width_bucket(u.id, failed)] end
+      order by u.id),
+    refunded, expired => true)
+  from unnest(retryable) u (id);
 end
 $$;
 
@@ -3876,7 +3999,10 @@ begin
   if target.paused then
     return;
   end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
   write_limit := _write_limit_for(n, write_limit);
 
   for round in 1..max_rounds loop
@@ -4558,7 +4684,7 @@ begin
 
   -- 4. Retry the others.
   if not is_final then
-    retried := _end_leases(failed.ids, failed.delays, failed.errors, refund => false);
+    retried := _end_leases(failed.ids, failed.delays, failed.errors, refunded => null);
     -- These jobs have the error text of an expired lease, but must not count as crashed.
     if failed.ambiguous is not null then
       perform _record_reported_failures(failed.ambiguous);
@@ -5542,7 +5668,10 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _job_backoff(held, q, attempts) into delay from queue q where q.version = held.settings;
+  select _job_backoff(attempts, held.retry_backoff, held.retry_factor, held.retry_delay,
+    held.retry_max_delay, held.retry_jitter, q)
+  into delay
+  from queue q where q.version = held.settings;
 end
 $$;
 
@@ -5622,6 +5751,85 @@ begin
 end
 $$;
 
+create or replace function largest_groups(
+  queue text,
+  n integer default 10,
+  bound integer default 10000
+)
+returns table (
+  group_key text,
+  jobs bigint,
+  running bigint,
+  exact boolean,
+  sampled boolean,
+  reason text,
+  detail text,
+  blocking_job_id bigint,
+  until timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  target constant queue := _find_queue(largest_groups.queue);
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[] collate "C";
+  complete boolean;
+  sizes bigint[];
+  share integer := 0;
+  next_share integer;
+  large_groups integer;
+begin
+  if (n between 1 and 100) is not true then
+    raise exception 'n must be between 1 and 100'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  perform _check_bound(bound);
+
+  -- 1. Rank the candidates without counting all their jobs. Each round divides about 50,000 reads
+  -- among the large groups, which are those that exceeded the previous round's share.
+  select * into keys, complete from _candidate_groups(target.id, tail);
+  large_groups := cardinality(keys);
+  sizes := array_fill(1, array[large_groups]);
+  for round in 1..3 loop
+    -- All large groups fit in the result, so step 2 can order them.
+    exit when large_groups <= n;
+    next_share := 50000 / large_groups;
+    -- Too many groups are still large for this round to count further than the previous one.
+    exit when next_share <= share;
+    sizes := array(
+      -- A size within the previous share is exact. One more job shows that a group exceeds a share.
+      select case when g.size <= share then g.size
+        else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
+      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      order by g.rank);
+    share := next_share;
+    large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
+  end loop;
+
+  -- 2. Count the n largest groups up to `bound`, and explain each. The order of _candidate_groups
+  -- decides between the groups that exceeded the last share.
+  return query
+  select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
+    not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
+  from (
+    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    order by u.size desc, u.rank
+    limit n
+  ) g
+  cross join lateral _group_size(target.id, g.key, bound + 1::bigint, tail, clock) s
+  left join lateral _explain_next_in_group(target.id, g.key, tail, clock) e on true
+  order by s.jobs desc, g.size desc, case when s.jobs > bound then g.rank end, g.key collate "C";
+end
+$$;
+
 create or replace function min_client_version()
 returns text
 language plpgsql
@@ -5691,7 +5899,8 @@ begin
     bool_or(x.dedup_key is not null) as has_keys
   into held
   from (
-    select j.id, j.dedup_key, delays[_input_index(j.id, batch.ids, batch.indexes)] as delay
+    select j.id, j.dedup_key,
+      coalesce(delays[_input_index(j.id, batch.ids, batch.indexes)], '0') as delay
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -5700,7 +5909,7 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update
   ) x;
-  released := _end_leases(held.ids, held.delays, null, refund => true);
+  released := _end_leases(held.ids, held.delays, null, refunded => held.ids);
   if held.has_keys then
     cancelled := _cancel_superseded(released, null);
   end if;
@@ -5769,6 +5978,36 @@ begin
 end
 $$;
 
+create or replace function resume_group(queue text, group_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_group');
+  perform _require_read_committed('resume_group');
+  target := _find_queue(queue);
+  perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- The call may have waited for a change of the queue's limits.
+  target := _find_queue(queue);
+  update group_setting s
+  set paused_until = _now()
+  where s.queue_id = target.id
+    and s.group_key = resume_group.group_key collate "C"
+    and s.paused_until > _now();
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key collate "C");
+  return true;
+end
+$$;
+
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -5813,6 +6052,67 @@ Example:
   select pgq_sql.schema_version();
   -- 0014
 $comment$;
+
+create or replace function set_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  given group_setting;
+begin
+  perform _check_caller('set_group_limits');
+  perform _require_read_committed('set_group_limits');
+  -- The old limits are not known yet, so any call counts as one that can lift a limit.
+  target := _lock_limits(queue, lifting => true);
+  perform _require_group_key(group_key);
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_group_limit('rate_limit', rate_limit, 1000000);
+  perform _check_lease('rate_interval', rate_interval);
+  if group_limit > 1 and _policy_serializes(target.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', target.policy
+      using errcode = '22023', detail = format('group_limit = %s', group_limit);
+  end if;
+  given := row(
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
+    null::timestamptz);
+
+  if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    -- The row may also record a pause, so it stays. Without a pause, paused_until gets a time that
+    -- has passed, so that a sweep deletes the row.
+    update group_setting s
+    set group_limit = null, rate_limit = null, rate_interval = null,
+      paused_until = greatest(s.paused_until, _now())
+    where s.queue_id = given.queue_id
+      and s.group_key = given.group_key
+      and num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+  else
+    insert into group_setting as s values (given.*)
+    on conflict (queue_id, group_key) do update
+    set group_limit = excluded.group_limit, rate_limit = excluded.rate_limit,
+      rate_interval = excluded.rate_interval
+    where (s.group_limit, s.rate_limit, s.rate_interval)
+      is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
+  end if;
+  -- Neither statement writes a row whose limits are already the given ones.
+  if not found then
+    return false;
+  end if;
+  -- Jobs that were parked or postponed under the old limits may now be able to run.
+  perform _wake_groups(target, group_key collate "C");
+  return true;
+end
+$$;
 
 create or replace function settle_and_claim(
   queues text[],

@@ -66,7 +66,7 @@ begin
   may_proceed := case when n > 0 then _maintain_if_due(id) end;
   if may_proceed is not null then
     if not may_proceed then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      -- The watermark is within a long run of jobs past expires_at, which this claim would read.
       return;
     end if;
     -- Maintenance may have added jobs, such as the queue's first one with a group.

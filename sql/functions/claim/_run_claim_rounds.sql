@@ -44,7 +44,10 @@ begin
   if target.paused then
     return;
   end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
   write_limit := _write_limit_for(n, write_limit);
 
   for round in 1..max_rounds loop

@@ -37,13 +37,14 @@ begin
           from _latest_failures(s.id, s.runs - (s.lease_until is not null)::integer) f)
       end as failing_since
     from (
-      select j.id, j.last_error, j.lease_until, _failed_runs(j.id, j.attempt, j.last_error) as runs
+      select j.id, j.run_at, j.last_error, j.lease_until,
+        _failed_runs(j.id, j.attempt, j.last_error) as runs
       from job j
       where j.id = any (array(
         select h.id from _holders_in_group(target.id, g.key collate "C", '-infinity') h limit 10))
     ) s
     -- A job that is not failing comes first, because the group advances in its slot.
-    order by 2 desc nulls first
+    order by 2 desc nulls first, s.run_at
     limit 1
   ) holder
   where holder.failing_since < latest_start;

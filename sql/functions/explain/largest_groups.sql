@@ -30,7 +30,7 @@ declare
   clock constant timestamptz := _now();
   target constant queue := _find_queue(largest_groups.queue);
   tail constant timestamptz := _queue_tail(target.id, clock);
-  keys text[];
+  keys text[] collate "C";
   complete boolean;
   sizes bigint[];
   share integer := 0;

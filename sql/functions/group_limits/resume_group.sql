@@ -29,7 +29,7 @@ begin
   if not found then
     return false;
   end if;
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;

@@ -58,7 +58,7 @@ begin
     return false;
   end if;
   -- Jobs that were parked or postponed under the old limits may now be able to run.
-  perform _wake_groups(target, group_key);
+  perform _wake_groups(target, group_key collate "C");
   return true;
 end
 $$;

@@ -20,10 +20,12 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= coalesce(_lease_end(j), _now())
+        and r.deadline <= coalesce(j.lease_end, _now())
     ), _expiry_error())
-    from job j
-    where j.id = any (job_ids)
+    from (
+      select x.id, x.token, _lease_end(x) as lease_end from job x where x.id = any (job_ids)
+      offset 0
+    ) j
     order by j.id);
 end
 $$;

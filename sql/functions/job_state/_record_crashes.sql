@@ -17,7 +17,9 @@ begin
   insert into crash_count (job_id, token, crashed_at, attempt, crashes)
   select j.id, j.token, _now(), j.attempt, 1 + coalesce((
     select c.crashes from crash_count c
-    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+    where c.job_id = j.id and exists (
+      select from job x where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      offset 0)), 0)
   from job j
   where j.id = any (job_ids)
   -- An import can bring a job back with an earlier token.

@@ -3,8 +3,8 @@
 -- proceed.
 --
 -- Locks:  as _is_maintained_by_others and _maintain_for_claim.
--- Notes:  This is the only call from a claim into maintenance. The planner inlines it, so a claim
---         without maintenance calls no function.
+-- Notes:  This is the only place where a claim runs maintenance. The planner inlines it, so a
+--         claim without maintenance calls no function.
 create or replace function _maintain_if_due(queue_id bigint)
 returns boolean
 language sql

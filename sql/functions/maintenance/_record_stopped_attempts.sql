@@ -33,7 +33,9 @@ begin
     from job j
     cross join lateral (
       select * from crash_count i
-      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      where i.job_id = j.id and exists (
+        select from job x where x.id = i.job_id and _crash_count_applies(x, i.token, i.attempt)
+        offset 0)
       offset 0
     ) c
     where j.id = any (job_ids)

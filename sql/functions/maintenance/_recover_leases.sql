@@ -2,9 +2,9 @@
 --
 -- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _end_leases. The
 --         caller has locked the jobs.
--- Notes:  failed has the ids of the expired leases that use their attempts, and errors has their
---         errors. The caller may have ended some of these jobs, which `retryable` then omits.
---         failed and refunded must ascend.
+-- Notes:  `failed` has the ids of the expired leases that use their attempts, and `errors` their
+--         errors. `refunded` has the others. Both must ascend. `failed` also has the jobs that have
+--         died or were cancelled, which `retryable` omits.
 create or replace function _recover_leases(
   retryable bigint[],
   failed bigint[],
@@ -31,17 +31,18 @@ declare
   stopped constant bigint[] := array(
     select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
   crashed constant bigint[] := array(select unnest(unrenewed) except select unnest(stopped));
-  -- An overdue job gets its backoff, as after any failure. The others are due at once.
-  delays constant interval[] := array(
-    select case when u.id <> all (overdue) then interval '0' end from unnest(failed) u (id));
 begin
   perform _record_suspects(crashed);
   perform _record_crashes(crashed);
   perform _record_stopped_attempts(stopped);
-  if refunded <> '{}' then
-    perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
-    perform _end_leases(refunded, null, null, refund => true, expired => true);
-  end if;
-  perform _end_leases(failed, delays, errors, refund => false, expired => true);
+  perform _carry_crash_count(j.id, j.token) from job j where j.id = any (refunded);
+  perform _end_leases(
+    array_agg(u.id order by u.id),
+    -- An overdue job gets its backoff, as after any failure. The others are due at once.
+    array_agg(case when u.id <> all (overdue) then interval '0' end order by u.id),
+    array_agg(case when _is_in_sorted(u.id, failed) then errors[width_bucket(u.id, failed)] end
+      order by u.id),
+    refunded, expired => true)
+  from unnest(retryable) u (id);
 end
 $$;

@@ -1,17 +1,18 @@
--- _end_leases: ends the leases of jobs that will run again, and returns their ids in ascending
--- order. Every retry, release and recovery of an expired lease does so here.
+-- _end_leases: ends the leases of jobs and returns the jobs to their queues. It returns their ids
+-- in ascending order. Every retry, release and recovery of an expired lease does so here.
 --
 -- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
 -- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
---         delays and errors parallel ids. A null error keeps the job's last one.
---         With `refund`, the lease uses no attempt, and a null delay means none. Otherwise the
---         attempt has failed, and a null delay means the job's backoff.
+--         delays and errors parallel ids. A null delay means the job's backoff, and a null error
+--         keeps its last one. The jobs in `refunded`, which must ascend too, use no attempt.
 --         `expired` means that a sweep ends the leases, instead of their consumer.
+--         A job that ends is deleted instead. A parent that runs again after its children is
+--         reinserted by _reinsert_parents. _release_to_wait may free the slot that is kept here.
 create or replace function _end_leases(
   ids bigint[],
   delays interval[],
   errors text[],
-  refund boolean,
+  refunded bigint[],
   expired boolean default false
 )
 returns bigint[]
@@ -34,12 +35,12 @@ begin
     set lease_until = null,
       worker = null,
       -- The token is not refunded, because a fencing token must never decrease.
-      attempt = j.attempt - refund::integer,
+      attempt = j.attempt - _is_in_sorted(j.id, refunded)::integer,
       last_error = coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error),
-      run_at = _batch_clock(stamp) + coalesce(
-        _fixed_interval(delays[width_bucket(j.id, ids)]),
-        case when refund then interval '0' end,
-        (select _job_backoff(j, q, j.attempt) from queue q where q.version = j.settings)),
+      run_at = _batch_clock(stamp) + coalesce(_fixed_interval(delays[width_bucket(j.id, ids)]), (
+        select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
+          j.retry_max_delay, j.retry_jitter, q)
+        from queue q where q.version = j.settings)),
       -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
@@ -56,10 +57,11 @@ begin
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
   -- by expiry, that is left to the job's ack, which makes it run again (_requeue_parents).
-  if woken_parents is not null and (refund or not expired) then
+  if woken_parents is not null then
     update job j
     set children = null, turn = coalesce(j.turn, _turn_queued())
     where j.id = any (woken_parents)
+      and (not expired or _is_in_sorted(j.id, refunded))
       and exists (select from link l where l.job_id = j.id and l.child offset 0)
       and not exists (select from link l where l.job_id = j.id and l.outcome is null offset 0);
   end if;

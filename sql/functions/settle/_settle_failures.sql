@@ -81,7 +81,7 @@ begin
 
   -- 4. Retry the others.
   if not is_final then
-    retried := _end_leases(failed.ids, failed.delays, failed.errors, refund => false);
+    retried := _end_leases(failed.ids, failed.delays, failed.errors, refunded => null);
     -- These jobs have the error text of an expired lease, but must not count as crashed.
     if failed.ambiguous is not null then
       perform _record_reported_failures(failed.ambiguous);

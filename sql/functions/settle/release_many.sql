@@ -49,7 +49,8 @@ begin
     bool_or(x.dedup_key is not null) as has_keys
   into held
   from (
-    select j.id, j.dedup_key, delays[_input_index(j.id, batch.ids, batch.indexes)] as delay
+    select j.id, j.dedup_key,
+      coalesce(delays[_input_index(j.id, batch.ids, batch.indexes)], '0') as delay
     from job j
     where j.id = any (batch.ids)
       and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
@@ -58,7 +59,7 @@ begin
     -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update
   ) x;
-  released := _end_leases(held.ids, held.delays, null, refund => true);
+  released := _end_leases(held.ids, held.delays, null, refunded => held.ids);
   if held.has_keys then
     cancelled := _cancel_superseded(released, null);
   end if;

@@ -102,7 +102,10 @@ begin
     return;
   end if;
   outcome := 'retry';
-  select _job_backoff(held, q, attempts) into delay from queue q where q.version = held.settings;
+  select _job_backoff(attempts, held.retry_backoff, held.retry_factor, held.retry_delay,
+    held.retry_max_delay, held.retry_jitter, q)
+  into delay
+  from queue q where q.version = held.settings;
 end
 $$;
 

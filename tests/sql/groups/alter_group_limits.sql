@@ -12,7 +12,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(22);
+select plan(23);
 
 create function pg_temp.settings() returns text language sql as $$
   select row(group_limit, rate_limit, rate_interval, paused)::text
@@ -54,6 +54,13 @@ select throws_ok($$select alter_group_limits('q', 'a', reset => '{paused}')$$, '
   'no such limit');
 select throws_ok($$select alter_group_limits('q', 'a', reset => '{null}')$$, '22023',
   'no such limit');
+
+select enqueue('other', group_key => 'a'), pause_group('other', 'a');
+select lives_ok(
+  $$select alter_group_limits(n.queue, n.key, 3), resume_group(n.queue, n.key),
+      largest_groups(n.queue)
+    from (values ('other' collate "POSIX", 'a' collate "POSIX")) n (queue, key)$$,
+  'names from columns with their own collation');
 
 select * from finish();
 rollback;
