@@ -30,7 +30,7 @@ declare
   clock constant timestamptz := _now();
   target constant queue := _find_queue(largest_groups.queue);
   tail constant timestamptz := _queue_tail(target.id, clock);
-  keys text[] collate "C";
+  keys text[];
   complete boolean;
   sizes bigint[];
   share integer := 0;
@@ -58,7 +58,7 @@ begin
       -- A size within the previous share is exact. One more job shows that a group exceeds a share.
       select case when g.size <= share then g.size
         else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
-      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      from unnest(keys collate "C", sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
     large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
@@ -70,7 +70,7 @@ begin
   select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
     not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
   from (
-    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    select * from unnest(keys collate "C", sizes) with ordinality u (key, size, rank)
     order by u.size desc, u.rank
     limit n
   ) g
