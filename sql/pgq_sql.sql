@@ -48364,7 +48364,7 @@ begin
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
-    from _lane_heads(target.id, clock) l
+    from _queue_lanes(target.id, clock) l
     cross join _due_in_lane(l.id, null, null, clock) j
     where j.lease_until is not null;
     -- The claim may lease nothing, and the next one must not scan the backlog again.
