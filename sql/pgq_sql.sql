@@ -45434,7 +45434,7 @@ as $$
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
       else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'the schema in the folder below sql/ that has %1$s.sql of release %2$s (or of the '
         'last release that had this file), and run: '
         'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
         'select %3$I.repair(); commit;',

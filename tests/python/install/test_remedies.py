@@ -13,7 +13,11 @@ from support.install.restore import login, programs
 from support.install.upgrade import column, value
 from support.postgres.servers import ROOT
 
-SOURCES = ROOT / "sql/functions"
+SOURCES = {
+    path.name: path
+    for folder in ("functions/*", "generated")
+    for path in ROOT.glob(f"sql/{folder}/*.sql")
+}
 INDEXES = r"""
     select regexp_replace(pg_get_indexdef(indexrelid), 'INDEX \w+ ON', '') || indisprimary
     from pg_index i join pg_class c on c.oid = i.indexrelid
@@ -38,7 +42,7 @@ def paste(dsn, hint):
     script = hint.partition("run: ")[2]
     assert script, hint
     if file := re.search(r"\\i (\S+)", script):
-        (path,) = SOURCES.glob(f"*/{file[1]}")
+        path = SOURCES[file[1]]
         script = f"\\cd '{path.parent}'\n{script}"
     return psql(dsn, "-At", text=script).out
 
@@ -139,7 +143,7 @@ def test_findings_about_jobs(conn, empty_database):
 def test_every_function_can_be_restored_from_its_file(conn, empty_database):
     names = column(conn, "select split_part(signature, '(', 1) from routine")
     tables = "".join(path.read_text() for path in ROOT.glob("sql/tables/*.sql"))
-    files = {path.stem: path for path in SOURCES.glob("*/*.sql")}
+    files = {path.stem: path for path in SOURCES.values()}
     conn.execute("select set_config('search_path', format('%I, pg_temp', current_schema()), false)")
     retired = {key.name: text for key, text in _releases.retired(NEWEST).items()}
     for name in names:
@@ -185,7 +189,7 @@ def test_repair_after_loading_a_structure_dump(pytestconfig, role, database, emp
 def test_no_hint_of_an_installation_depends_on_pgq():
     """A hint may offer the command only if it continues with SQL."""
     checked = 0
-    for path in SOURCES.glob("*/*.sql"):
+    for path in SOURCES.values():
         code = re.sub(r"(?m)^ *--.*", "", path.read_text().partition("comment on function")[0])
         for text in re.findall(r"'((?:[^']|'')*)'", re.sub(r"'\n\s*'", "", code)):
             if re.search(r"\bpgq [a-z]|Python|--[a-z]+-", text):
