@@ -13,7 +13,8 @@ from typing import Any
 
 import psycopg
 
-LOCKS_PER_INSTALLATION = 1800
+LOCKS_PER_INSTALLATION = 2000
+"""Measured on PostgreSQL 15.20 and 18.6, which also lock what a new object depends on."""
 
 _POLL_SECONDS = 0.1
 

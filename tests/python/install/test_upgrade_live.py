@@ -283,10 +283,15 @@ def test_call_in_progress_succeeds_after_the_migration(
     # The upgrade reads dead_job if a queue has the earlier default, and the blocker may lock it.
     conn.execute("select alter_queue(queue, keep_dead => '15 days') from queues")
     migrator.execute(script(start, end))
-    begin(blocker, lock)
+    # Recent minor releases of PostgreSQL lock the tables that a new function depends on. The
+    # blocker then waits for the migration, and the call waits behind the blocker.
+    is_waiting = f"select pg_blocking_pids({blocker.info.backend_pid}) <> '{{}}'"
+    blocking = pool.submit(begin, blocker, lock)
+    wait_until(lambda: blocking.done() or value(conn, is_waiting))
     result = pool.submit(value, caller, call)
     wait_for_lock(conn, caller.info.backend_pid)
     migrator.commit()
+    blocking.result()
     blocker.commit()
     assert result.result()
     assert value(conn, "select count(*) from done_jobs") == history + finished
