@@ -10481,8 +10481,8 @@ comment on function _time_bucket is 'Private: returns the start of the 100 ms bu
 --
 -- Notes:  The scan starts at the position (since, since_id), or at the lane's start if that is
 --         null. Starting at a watermark skips the index entries of finished jobs.
---         A job is `ready` if it has no lease and has not expired. It may still have to wait for
---         its group, or for its prerequisites if it is `unevaluated`.
+--         A job is `ready` if it has no lease and is not past its expires_at. It may still have to
+--         wait for its group, or for its prerequisites if it is `unevaluated`.
 --         The planner inlines this function, so the caller's settings apply.
 --         Its conditions and LIMIT reach the index scan, and unused columns are not computed.
 --         FOR UPDATE does not, so _run_claim and _unclaim write the scan out.
@@ -21780,7 +21780,7 @@ begin
       -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
-      -- Jobs of its group may have been parked behind it while its lease was expired.
+      -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
     returning j.id, j.children

@@ -554,7 +554,7 @@ begin
       -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
-      -- Jobs of its group may have been parked behind it while its lease was expired.
+      -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
     returning j.id, j.children

@@ -2,8 +2,8 @@
 --
 -- Notes:  The scan starts at the position (since, since_id), or at the lane's start if that is
 --         null. Starting at a watermark skips the index entries of finished jobs.
---         A job is `ready` if it has no lease and has not expired. It may still have to wait for
---         its group, or for its prerequisites if it is `unevaluated`.
+--         A job is `ready` if it has no lease and is not past its expires_at. It may still have to
+--         wait for its group, or for its prerequisites if it is `unevaluated`.
 --         The planner inlines this function, so the caller's settings apply.
 --         Its conditions and LIMIT reach the index scan, and unused columns are not computed.
 --         FOR UPDATE does not, so _run_claim and _unclaim write the scan out.
