@@ -231,12 +231,14 @@ set local pgq_install.added_functions = '{
 "_add_dependencies(bigint[],bigint[])", "_add_ended_children(bigint[],jsonb)",
 "_add_error_details(bigint,jsonb)", "_add_job(queue,job_request)",
 "_add_lane(bigint,boolean,boolean)", "_add_to_series(bigint,timestamp with time zone,jsonb)",
-"_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
-"_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
+"_add_to_tasks(bigint,timestamp with time zone,jsonb)",
+"_admit_candidates(bigint,text[],tid[],integer,timestamp with time zone,timestamp with time zone)",
+"_advance_heads(bigint)", "_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
 "_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
 "_advice_lock_key(text,bigint)", "_advice_session_state()",
-"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
-"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_align_window(bigint,interval,interval)", "_all_lanes()",
+"_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)", "_apply_grants()",
+"_apply_import()", "_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
 "_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
 "_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
 "_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
@@ -269,10 +271,11 @@ set local pgq_install.added_functions = '{
 "_carry_crash_count(bigint,bigint)", "_cause_has_returned(bigint)", "_cause_kept_until(bigint)",
 "_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
+"_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
 "_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
 "_check_bound(integer)", "_check_bulk_caller()", "_check_caller(regproc)",
-"_check_choice(text,text,text[])", "_check_counts(jsonb)",
+"_check_choice(text,text,text[])", "_check_costs(bigint,jsonb[],boolean)", "_check_counts(jsonb)",
 "_check_dead_selection(bigint[],text,integer)",
 "_check_dedup(text,text,interval,interval,boolean,bigint)",
 "_check_duration(text,interval,boolean)", "_check_edited_job(schedule,schedule)",
@@ -297,9 +300,11 @@ set local pgq_install.added_functions = '{
 "_checked_request(job_request)",
 "_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)",
+"_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)",
 "_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
 "_claim_budget_rows()",
 "_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])",
+"_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint,text[])",
 "_claim_made_progress(bigint)", "_claim_must_maintain(bigint,boolean)",
 "_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)",
 "_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)",
@@ -336,13 +341,13 @@ set local pgq_install.added_functions = '{
 "_duration_option(jsonb,text,boolean)", "_early_objects()",
 "_end_leases(bigint[],interval[],text[],bigint[],boolean)", "_end_of_waits(bigint,text[])",
 "_end_wait(bigint,text,text,text)", "_ended_by_lease(text)", "_ended_transactions()",
-"_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
-"_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
-"_evaluate_dependencies(bigint[],bigint)", "_evaluate_next_in_groups(queue,text[],bigint)",
-"_evaluate_next_in_lanes(bigint,integer,bigint)", "_excess_privileges()",
-"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
-"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
-"_expire_oldest_jobs(integer)",
+"_enqueue_each(queue,job_request[],text[])", "_enqueue_request(text,job_request)",
+"_enqueue_tick(schedule,timestamp with time zone)", "_epoch_lock_key()", "_error_group(text)",
+"_error_message(text)", "_error_pattern(text)", "_evaluate_dependencies(bigint[],bigint)",
+"_evaluate_next_in_groups(queue,text[],bigint)", "_evaluate_next_in_lanes(bigint,integer,bigint)",
+"_excess_privileges()", "_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])",
+"_expected_indexes()", "_expire_in_batches(integer,integer)",
+"_expire_in_queue(bigint,integer,boolean)", "_expire_oldest_jobs(integer)",
 "_expired_at_export(timestamp with time zone,timestamp with time zone)", "_expired_lease_hint()",
 "_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
 "_expires_for(bigint,bigint)", "_expiry_checked_at(bigint,timestamp with time zone)",
@@ -350,6 +355,7 @@ set local pgq_install.added_functions = '{
 "_explain_backlog(job,timestamp with time zone)",
 "_explain_group(queue,job,timestamp with time zone)",
 "_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
+"_explain_named_limits(bigint,bigint,timestamp with time zone)",
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
 "_exported_jobs(bigint[],timestamp with time zone)", "_exported_schedules(bigint[])",
@@ -375,7 +381,7 @@ set local pgq_install.added_functions = '{
 "_forward_side_rows(bigint,bigint,boolean)", "_forward_steps(bigint,bigint,integer)",
 "_free_slots(queue,text)", "_function_findings()", "_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
-"_group_findings()", "_group_is_blocked(bigint,text)",
+"_group_cursors(bigint)", "_group_findings()", "_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
@@ -433,7 +439,7 @@ set local pgq_install.added_functions = '{
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
 "_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
 "_job_backoff(integer,text,double precision,interval,interval,numrange,queue)",
-"_job_bytes(bigint)",
+"_job_bytes(bigint)", "_job_cost(jsonb,text)",
 "_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
 "_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
 "_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
@@ -448,17 +454,21 @@ set local pgq_install.added_functions = '{
 "_known_options()", "_lane_has_side_rows(lane)", "_lane_heads(bigint,timestamp with time zone)",
 "_lane_id(bigint,integer)", "_lane_lock_key(bigint)", "_lane_sample_size()",
 "_lane_sweep_is_due(mark,timestamp with time zone)",
+"_last_excess_start(timestamp with time zone[],bigint[],bigint)",
 "_last_failed_run(job,timestamp with time zone)", "_last_lane(bigint)",
 "_last_replacement(bigint,text)", "_last_sweep_at()", "_latest_failures(bigint,integer)",
 "_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
 "_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
 "_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
-"_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)", "_link_committed()",
-"_link_dead_letter(bigint,bigint,text)", "_link_dependencies(bigint[],bigint[])",
-"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
-"_link_predecessor(bigint,bigint,job_request)", "_link_request(bigint[],job_request,job)",
-"_linked_children(bigint,bigint,integer,integer)", "_linked_parent(bigint)", "_listing_hint(jsonb)",
-"_live_dead_or_gone(bigint)", "_live_state(job,timestamp with time zone)",
+"_like_pattern(text)", "_limit_findings()", "_limit_lock_key(bigint)",
+"_limit_state(text,timestamp with time zone)",
+"_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)",
+"_limited_until(queue)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
+"_link_dependencies(bigint[],bigint[])", "_link_lock_key()",
+"_link_new_jobs(bigint[],bigint,bigint[],text,job)", "_link_predecessor(bigint,bigint,job_request)",
+"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
+"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
+"_live_state(job,timestamp with time zone)",
 "_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
@@ -474,7 +484,7 @@ set local pgq_install.added_functions = '{
 "_maintenance_interval()", "_maintenance_is_due(bigint,timestamp with time zone)",
 "_maintenance_is_pausing(bigint)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)",
+"_mark_evaluated(bigint,bigint)", "_matching_jobs(jsonb,bigint,integer)", "_max_cost()",
 "_max_crashes_error(bigint)", "_max_drained_lanes()", "_max_expired_run()",
 "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()", "_max_maintenance_pause()",
 "_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
@@ -483,7 +493,7 @@ set local pgq_install.added_functions = '{
 "_member_jobs(bigint[])", "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
 "_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
 "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
-"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_limit_lock_key(text)", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
 "_next_due(queue)",
@@ -503,14 +513,15 @@ set local pgq_install.added_functions = '{
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
 "_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
 "_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
-"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
+"_own_place(bigint,text[],timestamp with time zone)", "_own_run_at(job)",
+"_page_of_jobs(jsonb,bigint,integer)", "_park_backlogs(bigint[],integer)",
 "_park_blocked_groups(queue,integer,bigint,boolean)", "_park_dependents(bigint[])",
 "_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
 "_parked_groups(queue,integer,timestamp with time zone)", "_parse_cron(text)",
 "_parse_cron_field(text,integer)", "_pass_to_predecessor(loose_end,bigint,boolean)",
 "_pass_wait_deadline(bigint,text)", "_pause_end(bigint)", "_payload_bytes(jsonb,jsonb)",
 "_pending_cancellations(bigint)", "_pending_link_flags()",
-"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)", "_place_timeout()",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
@@ -524,13 +535,16 @@ set local pgq_install.added_functions = '{
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
 "_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)",
 "_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
-"_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
-"_queue_tail(bigint,timestamp with time zone)", "_queues_to_export(text[])",
-"_rank_lock_key(timestamp with time zone,integer)", "_read_dead_letter(bigint)",
-"_reader_findings()", "_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_queue_limits(bigint)", "_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()",
+"_queue_run_limit(bigint)", "_queue_tail(bigint,timestamp with time zone)",
+"_queues_of_limits(text[])", "_queues_to_export(text[])",
+"_rank_lock_key(timestamp with time zone,integer)", "_rate_limited_until(queue,throttle)",
+"_read_dead_letter(bigint)", "_reader_findings()",
+"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
 "_ready_jobs(bigint,integer,timestamp with time zone)", "_recent_death_findings()",
 "_recent_history(bigint[],timestamp with time zone,integer)",
 "_recent_outcomes(bigint,integer,timestamp with time zone)",
+"_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)",
 "_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
 "_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
 "_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
@@ -562,9 +576,11 @@ set local pgq_install.added_functions = '{
 "_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
 "_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_late_jobs(bigint,bigint[])",
 "_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
-"_require_group_key(text)", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
-"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
-"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
+"_require_group_key(text)", "_require_limits(text[])", "_require_live_jobs(bigint[])",
+"_require_read_committed(text)", "_required_privileges()",
+"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
+"_reserve_outbox_keys(queue,jsonb[])",
+"_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restart_period(declared_schedule,boolean,timestamp with time zone)",
@@ -663,7 +679,7 @@ set local pgq_install.added_functions = '{
 "_unreported_declarers(declared_schedule)", "_until_cause_ends()",
 "_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
-"_version_timeout(bigint)",
+"_valid_places(limit_place[],timestamp with time zone)", "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)",
 "_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
@@ -689,12 +705,12 @@ set local pgq_install.added_functions = '{
 "claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
 "count_dead_letters(text,integer)", "count_jobs(text,text)", "count_matching(jsonb,integer)",
 "count_matching_by_error(jsonb,integer)", "count_retrying_by_error(jsonb,integer)",
-"count_substates(text,integer)", "crashing_jobs()",
+"count_substates(text,integer)", "crashing_jobs()", "create_limit(text,bigint,interval)",
 "create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
 "dead_letter(bigint,bigint,text)", "dead_letter_job(bigint,text)",
 "dead_letter_many(bigint[],bigint[],text[])",
 "declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
-"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
+"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()", "drop_limit(text)",
 "drop_queue(text,boolean)", "end_action(text,text)",
 "enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
 "enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
@@ -703,17 +719,19 @@ set local pgq_install.added_functions = '{
 "export_jobs(text[],jsonb)", "fail_step(bigint,bigint,text,integer,text,text,jsonb,text)",
 "find_jobs(jsonb,bigint,integer)", "get_external_ids(bigint)", "get_job(bigint)",
 "get_job_by_external_id(text,text)", "get_job_errors(bigint)", "get_job_options(bigint)",
-"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_retry_state(bigint)",
-"get_started_at(bigint)", "get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)",
-"grant_access(name,text)", "heartbeat(bigint,bigint,interval,jsonb)",
-"heartbeat_many(bigint[],bigint[],interval[],jsonb[])", "import_jobs(text[],jsonb)",
-"job_links(bigint,integer)", "job_moved_to(bigint)", "largest_groups(text,integer,integer)",
-"list_jobs(text,text,text,jsonb,bigint,integer)", "list_workers(text)", "min_client_version()",
-"next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
-"pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
-"pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
-"pause_schedule(text)", "poll_queues(text[])", "poll_queues_expecting_commits(text[])",
-"pop(text,integer)", "preview_cancel(bigint[])", "promote(bigint)",
+"get_keep_dead(bigint)", "get_progress(bigint)", "get_queue_limits(text[])", "get_result(bigint)",
+"get_retry_state(bigint)", "get_started_at(bigint)", "get_step_failures(bigint)",
+"get_steps(bigint)", "get_waits(bigint)", "grant_access(name,text)",
+"heartbeat(bigint,bigint,interval,jsonb)", "heartbeat_many(bigint[],bigint[],interval[],jsonb[])",
+"import_jobs(text[],jsonb)", "job_links(bigint,integer)", "job_moved_to(bigint)",
+"largest_groups(text,integer,integer)", "list_jobs(text,text,text,jsonb,bigint,integer)",
+"list_limits()", "list_workers(text)", "min_client_version()", "next_run_at(text)",
+"next_runs(text,interval,text,integer,timestamp with time zone)", "pause_children(bigint)",
+"pause_group(text,text,timestamp with time zone,interval)", "pause_limit(text,interval)",
+"pause_limits(text[],interval)", "pause_queue(text)",
+"pause_queue_until(text,timestamp with time zone,interval)", "pause_schedule(text)",
+"poll_queues(text[])", "poll_queues_expecting_commits(text[])", "pop(text,integer)",
+"preview_cancel(bigint[])", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_history(text,integer)", "purge_queue(text)", "queue_metrics()",
 "queue_series(text,interval,interval)", "queue_stats(text,integer)", "raise_epoch(bigint)",
@@ -733,7 +751,8 @@ set local pgq_install.added_functions = '{
 "save_retry_state(bigint,bigint,integer,jsonb,text)", "save_step(bigint,bigint,text,jsonb)",
 "schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)",
 "schema_version()", "set_group_limits(text,text,integer,integer,interval)",
-"set_remote_subscriptions(integer,text[])", "set_shard(integer)", "set_storage(text)",
+"set_limit(text,bigint,interval)", "set_remote_subscriptions(integer,text[])", "set_shard(integer)",
+"set_storage(text)",
 "settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)",
 "shard_number()", "signal(bigint,text,jsonb)", "signal_by_external_id(text,text,text,jsonb)",
 "stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
@@ -875,11 +894,14 @@ set local pgq_install.added_relations = '{
 {job_request,fc2be251008e1633f91dfe64fba3c8df}, {job_retention,47682c06cc57c8a6aebd2e4d1bb09c39},
 {job_step,f11de2b4163aee8a59c387b4cc00e3b8}, {job_wait,83aeff164f95a7a44bab57fbbc285b35},
 {jobs,f9d3b2a6e3d210082e318a56e1d34fb0}, {lane,11f23d1f779b56772fb1acb75207eeb7},
-{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {link,c1073faac5aacd48a75467a452fd22ab},
-{loose_end,190c85d7e65cffcaf8853c42ae939139}, {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086},
-{mark,e9c752d862ee5af858b3b465afc6c1b2}, {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
-{moved_jobs,0dff23b8930049c72e73f31c193224f6}, {operator_action,48f6fb45616781a868dd38f3e9565f3b},
-{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{last_sweep,7b75fa65f63fab22e8455ef62402d870}, {limit_pause,444d47fc697b2e6341316a84cb84c015},
+{limit_place,4304ed000200821c10ddd4517f603b64}, {limit_usage,7223d5100267c26e751ed5557668c711},
+{link,c1073faac5aacd48a75467a452fd22ab}, {loose_end,190c85d7e65cffcaf8853c42ae939139},
+{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,e9c752d862ee5af858b3b465afc6c1b2},
+{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
+{named_limit,eba2da69c45674416fa671625a0da4ab}, {named_limits,dd9697a1946479048f570c77f8906190},
+{operator_action,48f6fb45616781a868dd38f3e9565f3b}, {passed_over,3e84f3c72b916ef1d2cab6c8b14fa408},
+{passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,0accc439407b9b278f1db6d4b310a61b}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
 {queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
@@ -1331,6 +1353,7 @@ create table throttle (
   tokens bigint[] not null,
   counted_until timestamptz[] not null,
   counted integer[] not null,
+  counted_for interval,
   primary key (queue_id, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -1347,6 +1370,81 @@ comment on column throttle.counted_until is
   'When each bucket of starts stops counting toward rate_limit. A bucket spans 1% of '
   'rate_interval.';
 comment on column throttle.counted is 'Number of starts in each bucket.';
+comment on column throttle.counted_for is
+  'The rate_interval with which counted_until was computed. Null means the current one.';
+
+-- named_limit: the rates that queues can share. The queue option `limits` refers to them by name.
+create table named_limit (
+  name text collate "C" primary key,
+  amount bigint not null,
+  per interval not null
+);
+
+comment on table named_limit is 'Named limits. Written by create_limit, set_limit and drop_limit.';
+comment on column named_limit.name is 'Name of the limit.';
+comment on column named_limit.amount is 'Maximum sum of the costs that are claimed in a window.';
+comment on column named_limit.per is 'The declared interval. The window is slightly longer.';
+
+-- limit_pause: the latest pause of each named limit.
+--
+-- It is apart from named_limit, so that a handler's pause does not wait for a deployment that
+-- changes the limit. A row stays after its pause has ended.
+create table limit_pause (
+  name text collate "C" primary key,
+  until timestamptz not null
+);
+
+comment on table limit_pause is 'Pauses of named limits. Written by pause_limits.';
+comment on column limit_pause.name is 'Name of the limit.';
+comment on column limit_pause.until is 'End of the pause, or infinity.';
+
+-- limit_place: the place of a queue in the line of a named limit.
+--
+-- A queue takes a place in the lines of all its limits when its next job does not fit. The queues
+-- behind it leave room for that job, so a stream of cheap jobs cannot starve an expensive one.
+create type limit_place as (
+  queue_id bigint,
+  job_id bigint,
+  cost bigint,
+  priority integer,
+  since timestamptz,
+  fits_at timestamptz
+);
+
+comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+comment on column limit_place.queue_id is 'Id of the queue.';
+comment on column limit_place.job_id is 'The job at which claims from the queue stop.';
+comment on column limit_place.cost is 'Cost of the job for this limit.';
+comment on column limit_place.priority is 'Priority of the job, which orders the line.';
+comment on column limit_place.since is
+  'When the queue took the place, which orders the places of one priority.';
+comment on column limit_place.fits_at is
+  'The earliest time at which the job can fit in all limits of its queue.';
+
+-- limit_usage: the recent starts of each named limit, and the line of the queues that wait for it.
+--
+-- Like throttle, the table is append-only. A limit's rows are written only under
+-- _named_limit_lock_key.
+create table limit_usage (
+  name text collate "C" not null,
+  seq bigint not null,
+  started_at timestamptz[] not null,
+  costs bigint[] not null,
+  line limit_place[] not null,
+  primary key (name, seq)
+) with (
+  autovacuum_vacuum_scale_factor = 0,
+  autovacuum_vacuum_threshold = 500
+);
+
+comment on table limit_usage is
+  'Usage of named limits. A claim appends a row and deletes the previous one.';
+comment on column limit_usage.name is 'Name of the limit.';
+comment on column limit_usage.seq is 'The highest value of a limit marks its current row.';
+comment on column limit_usage.started_at is
+  'Time of the last start in each bucket. A bucket spans 1% of the window.';
+comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
+comment on column limit_usage.line is 'Places of the queues that wait, in no particular order.';
 
 -- passed_over: unparks to retry, because the parked job was locked or exceeded a call's limit.
 --
@@ -4547,6 +4645,10 @@ as $$
       '(job_id, depth, name)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
+    ('limit_pause_pkey', 'limit_pause', 'primary',
+      '(name)'),
+    ('limit_usage_pkey', 'limit_usage', 'primary',
+      '(name, seq)'),
     ('link_of', 'link', 'unique',
       '(job_id, (-on_id))'),
     ('link_on', 'link', 'plain',
@@ -4555,6 +4657,8 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('named_limit_pkey', 'named_limit', 'primary',
+      '(name)'),
     ('operator_action_pkey', 'operator_action', 'primary',
       '(key)'),
     ('operator_action_age', 'operator_action', 'plain',
@@ -4655,10 +4759,12 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_admit_candidates(bigint,text[],tid[],integer,timestamp with time zone,timestamp with time zone)',
     '_advice_lock_key(text,bigint)',
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
     '_await_predecessor(bigint,bigint)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
@@ -4668,11 +4774,15 @@ begin
     '_cancelled_for(bigint[])',
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
+    '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
+    '_check_costs(bigint,jsonb[],boolean)',
     '_check_period(text,interval)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
+    '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
+    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint,text[])',
     '_claim_must_maintain(bigint,boolean)',
     '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
     '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
@@ -4693,15 +4803,18 @@ begin
     '_end_leases(bigint[],interval[],text[],bigint[],boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_enqueue_request(text,job_request)',
     '_evaluate_dependencies(bigint[],bigint)',
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_explain_named_limits(bigint,bigint,timestamp with time zone)',
     '_exported_schedules(bigint[])',
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
+    '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
@@ -4730,15 +4843,20 @@ begin
     '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
     '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
+    '_job_cost(jsonb,text)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
     '_lane_heads(bigint,timestamp with time zone)',
+    '_last_excess_start(timestamp with time zone[],bigint[],bigint)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
+    '_limit_findings()',
+    '_limit_state(text,timestamp with time zone)',
+    '_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)',
     '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -4748,6 +4866,7 @@ begin
     '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
+    '_max_cost()',
     '_max_maintenance_pause()',
     '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
@@ -4755,17 +4874,20 @@ begin
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_named_limit_lock_key(text)',
     '_new_write_limit()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_own_place(bigint,text[],timestamp with time zone)',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_parked_groups(queue,integer,timestamp with time zone)',
     '_pass_to_predecessor(loose_end,bigint,boolean)',
     '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
+    '_place_timeout()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
@@ -4773,11 +4895,15 @@ begin
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
+    '_queue_limits(bigint)',
+    '_queues_of_limits(text[])',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
+    '_rate_limited_until(queue,throttle)',
     '_ready_jobs_go_first(bigint)',
     '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
@@ -4785,7 +4911,9 @@ begin
     '_relation_classes()',
     '_release_advice_lock()',
     '_requeue_late_jobs(bigint,bigint[])',
+    '_require_limits(text[])',
     '_reserve_writes(integer)',
+    '_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -4828,6 +4956,7 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
+    '_valid_places(limit_place[],timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
@@ -4841,17 +4970,29 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
+    'create_limit(text,bigint,interval)',
+    'drop_limit(text)',
     'end_action(text,text)',
+    'get_queue_limits(text[])',
+    'list_limits()',
+    'pause_limit(text,interval)',
+    'pause_limits(text[],interval)',
     'preview_cancel(bigint[])',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
+    'set_limit(text,bigint,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'declared_schedule',
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'limit_pause',
+    'limit_place',
+    'limit_usage',
+    'named_limit',
+    'named_limits',
     'operator_action',
     'schedule_report',
     'stopped_attempt']);
@@ -4991,6 +5132,24 @@ return (queue_id << 16) + (priority::bigint + 32768);
 
 comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
 
+-- _last_excess_start: returns one row with the time of the last bucket that must leave a sliding
+-- window until the sum of the others is at most `allowed`. It is null if none must.
+--
+-- Notes:  The planner inlines this function.
+create or replace function _last_excess_start(times timestamptz[], counts bigint[], allowed bigint)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select max(b.at)
+  from (
+    select c.at, sum(c.n) over (order by c.at desc) as total from unnest(times, counts) c (at, n)
+  ) b
+  where b.total > allowed
+$$;
+
+comment on function _last_excess_start is 'Private: returns one row with the time of the last bucket that must leave a sliding window until the sum of the others is at most `allowed`. It is null if none must.';
+
 -- _last_lane: returns the highest possible lane id of a queue.
 create or replace function _last_lane(queue_id bigint)
 returns bigint
@@ -5100,6 +5259,29 @@ immutable
 return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
+
+-- _recent_starts: returns the buckets of a sliding window that still count at `clock`.
+--
+-- Notes:  Starts in the same hundredth of the window share a bucket, which bounds the arrays. They
+--         count as long as the last of them.
+--         The planner inlines this function.
+create or replace function _recent_starts(
+  times timestamptz[],
+  counts bigint[],
+  span interval,
+  clock timestamptz
+)
+returns table (at timestamptz, n bigint)
+language sql
+stable
+as $$
+  select max(c.at), sum(c.n)::bigint
+  from unnest(times, counts) c (at, n)
+  where c.at > clock - span
+  group by date_bin(span / 100, c.at, timestamptz '2000-01-01 00:00:00+00')
+$$;
+
+comment on function _recent_starts is 'Private: returns the buckets of a sliding window that still count at `clock`.';
 
 -- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
 create or replace function _seconds(seconds double precision)
@@ -5544,6 +5726,14 @@ as $$
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
       ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('create_limit', 'function', '{admin}', '0014', 'shard'),
+      ('set_limit', 'function', '{admin}', '0014', 'shard'),
+      ('drop_limit', 'function', '{admin}', '0014', 'shard'),
+      ('pause_limit', 'function', '{worker,control,admin}', '0014', 'shard'),
+      ('pause_limits', 'function', '{worker,control,admin}', '0014', 'shard'),
+      ('list_limits', 'function', '{worker,observer,admin}', '0014', 'shard'),
+      ('get_queue_limits', 'function', '{worker,observer,admin}', '0014', 'worker'),
+      ('named_limits', 'view', '{observer,admin}', '0014', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
@@ -5665,8 +5855,6 @@ begin
     from _role_capabilities() r
     join _capabilities() c on c.capability = r.capability
     join pg_proc p on p.proname = c.name
-      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
-      or p.proname = 'enqueue' and c.name = 'sweep'
     where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
   then
     raise exception 'permission denied for function %', called
@@ -5739,6 +5927,7 @@ as $$
       ('keep_dead', 'interval', '{jobs}', true),
       ('keep_done', 'interval', '{jobs}', true),
       ('last_error', 'text', '{jobs}', false),
+      ('limits', 'text[]', '{queues}', false),
       ('max_backlog', 'integer', '{queues}', false),
       ('max_crashes', 'integer', '{queues}', false),
       ('max_run_time', 'interval', '{queues,jobs}', true),
@@ -12669,6 +12858,27 @@ $$;
 
 comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while the group is paused, exhausted or blocked by a dead job.';
 
+-- _group_cursors: returns the current position of round robin in each lane of a queue that has
+-- groups. A lane without one has the empty key, which starts a new round.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _group_cursors(queue_id bigint)
+returns setof group_cursor
+language sql
+stable
+as $$
+  select l.id, c.step, c.writer, coalesce(c.group_key, '')
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id) and i.ordered
+  ) l
+  left join lateral (
+    select * from group_cursor x where x.lane_id = l.id order by x.step desc, x.writer desc limit 1
+  ) c on true
+$$;
+
+comment on function _group_cursors is 'Private: returns the current position of round robin in each lane of a queue that has groups. A lane without one has the empty key, which starts a new round.';
+
 -- _group_is_blocked: returns whether a new job of a group would wait behind parked ones.
 --
 -- Notes:  Producers call this to choose the payload of a notification. Under SERIALIZABLE it
@@ -16876,9 +17086,9 @@ $$;
 comment on function _count_and_hold_groups is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 -- _forget_counted_starts: forgets the starts that count towards the rate limit of a live job's
--- group, or else of its queue.
+-- group, or else towards the rate limit and named limits of its queue.
 --
--- Locks:  those rows of group_throttle or throttle.
+-- Locks:  those rows of group_throttle, or of throttle and limit_usage.
 -- Notes:  Only the test helpers of the Python package call this.
 create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
 returns void
@@ -16901,11 +17111,15 @@ begin
     set counted_until = '{}', counted = '{}'
     from job j
     where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+    delete from limit_usage u
+    where u.name = any ((
+      select l.names from job j, _queue_limits(_queue_of(j.lane_id)) l (names) where j.id = job_id
+    )::text[]);
   end if;
 end
 $$;
 
-comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else of its queue.';
+comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else towards the rate limit and named limits of its queue.';
 
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
@@ -17572,6 +17786,848 @@ Example:
     'emails', 'customer-7', group_limit => 5, rate_limit => 100, rate_interval => '1 min');
   -- t
 $comment$;
+
+-- _append_limit_usage: replaces the current row of a named limit in limit_usage. It adds `cost` as
+-- a start at `clock`. A queue's place becomes `place`, which is null to leave the line.
+--
+-- Locks:  the previous row. The caller holds the lock of the limit.
+create or replace function _append_limit_usage(
+  name text,
+  cost bigint,
+  queue_id bigint,
+  place limit_place,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  with state as materialized (
+    select l.span, l.seq, l.started_at, l.costs, l.line from _limit_state(name, clock) l
+  ), superseded as (
+    delete from limit_usage u
+    where u.name = name collate "C" and u.seq = (select s.seq from state s)
+  )
+  insert into limit_usage (name, seq, started_at, costs, line)
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'), array(
+    select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
+    union all
+    select place where place is not null)
+  from state s
+  cross join lateral (
+    select array_agg(r.at) as started_at, array_agg(r.n) as costs
+    from _recent_starts(s.started_at || case when cost > 0 then array[clock] end, s.costs || cost,
+      s.span, clock) r
+  ) b;
+end
+$$;
+
+comment on function _append_limit_usage is 'Private: replaces the current row of a named limit in limit_usage. It adds `cost` as a start at `clock`. A queue''s place becomes `place`, which is null to leave the line.';
+
+-- _charge_limits: records the result of a round of a claim in the named limits of its queue. It
+-- charges those of `job_ids` that the round has leased, and gives the queue a place in the lines if
+-- it has refused a job.
+--
+-- Locks:  as _append_limit_usage. The caller holds the locks of the limits.
+create or replace function _charge_limits(
+  queue_id bigint,
+  limits text[],
+  job_ids bigint[],
+  refused_id bigint,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  previous limit_place;
+  place limit_place;
+  cost jsonb;
+begin
+  -- 1. Charge. The round has released the suspects that its worker may not hold, and those are
+  -- free. Any start ends the queue's place.
+  if job_ids is not null then
+    perform _append_limit_usage(
+      n.name, sum(_job_cost(j.cost, n.name))::bigint, queue_id, null, clock)
+    from unnest(array(
+      select x.headers -> 'cost' from job x where x.id = any (job_ids) and x.lease_until is not null
+    )) j (cost)
+    cross join unnest(limits) n (name)
+    group by n.name;
+  end if;
+  if refused_id is null then
+    return;
+  end if;
+
+  -- 2. Take or keep a place. It is in all lines, because the job needs all its limits at once.
+  previous := _own_place(queue_id, limits, clock);
+  select queue_id, j.id, previous.cost, _priority_of(j.lane_id), coalesce(previous.since, clock), (
+    select greatest(max(w.paused_until), max(w.fits_at), clock)
+    from _limit_waits(queue_id, limits, refused_id, previous.since, clock) w)
+  into place
+  from job j where j.id = refused_id;
+  -- An idle consumer polls, and usually finds the same job and time.
+  if place is distinct from previous then
+    cost := (select j.headers -> 'cost' from job j where j.id = refused_id);
+    for i in 1..cardinality(limits) loop
+      place.cost := _job_cost(cost, limits[i]);
+      perform _append_limit_usage(limits[i], 0, queue_id, place, clock);
+    end loop;
+  end if;
+end
+$$;
+
+comment on function _charge_limits is 'Private: records the result of a round of a claim in the named limits of its queue. It charges those of `job_ids` that the round has leased, and gives the queue a place in the lines if it has refused a job.';
+
+-- _check_costs: validates the header `cost` of new jobs, if their queue has named limits.
+--
+-- Raises: 22023. In a batch, DETAIL names the item.
+-- Notes:  In other queues, an application may use the header for another purpose.
+create or replace function _check_costs(queue_id bigint, headers jsonb[], is_batch boolean)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  invalid record;
+begin
+  select u.ordinal, e.key, e.value, _is_number_between(e.value, 0, _max_cost(), true) as is_cost
+  into invalid
+  from unnest(headers) with ordinality u (headers, ordinal)
+  cross join lateral (select u.headers -> 'cost') c (cost)
+  cross join lateral (
+    select x.key, x.value
+    from jsonb_each(case jsonb_typeof(c.cost) when 'object' then c.cost end) x
+    union all
+    select null, c.cost where jsonb_typeof(c.cost) not in ('object', 'null')
+  ) e
+  where exists (select from _queue_limits(queue_id))
+    and not (_is_number_between(e.value, 0, _max_cost(), whole => true)
+      and exists (select from named_limit l where l.name = e.key offset 0))
+  limit 1;
+  if not found then
+    return;
+  end if;
+  raise exception '%', case when invalid.key is not null and invalid.is_cost then 'no such limit'
+    else 'the header cost is not valid' end
+    using errcode = '22023', datatype = case when is_batch then invalid.ordinal::text else '' end,
+      detail = concat_ws(': ', case when is_batch then 'item ' || invalid.ordinal end,
+        'the cost of limit "' || left(invalid.key, 200) || '"', left(invalid.value::text, 50)),
+      hint = format('The header is an object that maps the names of limits to integers from 0 to '
+        '%s. The view named_limits lists the limits.', _max_cost());
+end
+$$;
+
+comment on function _check_costs is 'Private: validates the header `cost` of new jobs, if their queue has named limits.';
+
+-- _max_cost: returns the highest cost of a job, and the highest amount of a named limit.
+--
+-- Notes:  A double represents it exactly, and a bigint the sum of a window's buckets.
+create or replace function _max_cost()
+returns bigint
+language sql
+immutable
+return 1000000000000000;
+
+comment on function _max_cost is 'Private: returns the highest cost of a job, and the highest amount of a named limit.';
+
+-- _limit_state: returns one row with a named limit and its usage at `clock`, or no row if the limit
+-- does not exist.
+--
+-- Locks:  none. The usage is exact only in a statement that began under the limit's lock.
+-- Notes:  `span` is the length of the window. A job reaches the provider a varying time after its
+--         claim, so the window is longer than declared. `paused_until` is null without a pause.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _limit_state(name text, clock timestamptz)
+returns table (
+  amount bigint,
+  per interval,
+  span interval,
+  paused_until timestamptz,
+  used bigint,
+  seq bigint,
+  started_at timestamptz[],
+  costs bigint[],
+  line limit_place[]
+)
+language sql
+stable
+as $$
+  select l.amount, l.per, l.span,
+    (select p.until from limit_pause p where p.name = l.name and p.until > clock),
+    (select coalesce(sum(s.n), 0)::bigint
+      from _recent_starts(u.started_at, u.costs, l.span, clock) s),
+    u.seq, u.started_at, u.costs, u.line
+  from (
+    select x.*, x.per + least(x.per / 10, '1 second') as span
+    from named_limit x
+    where x.name = _limit_state.name collate "C"
+    offset 0
+  ) l
+  left join lateral (
+    select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
+  ) u on true
+$$;
+
+comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
+
+-- _limit_waits: returns how each of a queue's named limits applies to a job, as the queue's next
+-- one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause.
+-- It is null if there is room now.
+--
+-- Notes:  Follows _admit_candidates. A null job costs nothing, so it waits only for pauses.
+create or replace function _limit_waits(
+  queue_id bigint,
+  limits text[],
+  job_id bigint,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  paused_until timestamptz,
+  used bigint,
+  reserved bigint,
+  cost bigint,
+  fits_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject record;
+begin
+  select _priority_of(j.lane_id) as priority, j.headers -> 'cost' as cost into subject
+  from job j where j.id = job_id;
+  return query
+  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, r.cost, c.cost,
+    case when c.cost > 0 and l.used + r.cost > c.allowed then greatest(
+      -- There is room for the job itself,
+      (select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)),
+      -- and either also for the jobs before it in the line, or the line has changed.
+      least(r.until, (
+        select e.at + l.span
+        from _last_excess_start(l.started_at, l.costs, c.allowed - r.cost) e (at)
+        where r.cost <= c.allowed))) end
+  from unnest(limits) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral _reserved_for_others(
+    l.line, l.amount, l.span, queue_id, subject.priority, since, clock) r
+  cross join lateral (
+    select x.cost, greatest(l.amount - x.cost, 0) as allowed
+    from (select case when job_id is null then 0 else _job_cost(subject.cost, n.name) end) x (cost)
+  ) c;
+end
+$$;
+
+comment on function _limit_waits is 'Private: returns how each of a queue''s named limits applies to a job, as the queue''s next one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause. It is null if there is room now.';
+
+-- _named_limit_lock_key: returns the key of the advisory lock that serializes the claims under a
+-- named limit.
+create or replace function _named_limit_lock_key(name text)
+returns bigint
+language sql
+stable
+return hashtextextended(name collate "C", 'limit_usage'::regclass::bigint);
+
+comment on function _named_limit_lock_key is 'Private: returns the key of the advisory lock that serializes the claims under a named limit.';
+
+-- _own_place: returns the place of a queue in the lines of its named limits, or null.
+--
+-- Notes:  Its cost is that for the first limit. The other fields are the same in all lines.
+create or replace function _own_place(queue_id bigint, limits text[], clock timestamptz)
+returns limit_place
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select p
+    from _limit_state(limits[1], clock) l
+    cross join lateral _valid_places(l.line, clock) p
+    where p.queue_id = _own_place.queue_id);
+end
+$$;
+
+comment on function _own_place is 'Private: returns the place of a queue in the lines of its named limits, or null.';
+
+-- _place_timeout: returns how long a place in a line lasts after its job can fit.
+--
+-- Notes:  A consumer needs some time to claim the job. But if the queue has no free consumer, the
+--         room that the other queues leave for it is wasted.
+create or replace function _place_timeout()
+returns interval
+language sql
+immutable
+return interval '1 second';
+
+comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
+
+-- _queue_limits: returns one row with the sorted names of a queue's named limits, or no row if it
+-- has none.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _queue_limits(queue_id bigint)
+returns setof text[]
+language sql
+stable
+as $$
+  select array(select jsonb_array_elements_text(o.value))
+  from queue_option o
+  where o.queue_id = _queue_limits.queue_id and o.name = 'limits'
+$$;
+
+comment on function _queue_limits is 'Private: returns one row with the sorted names of a queue''s named limits, or no row if it has none.';
+
+-- _queues_of_limits: returns the queues that use any of the named limits.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _queues_of_limits(names text[])
+returns table (id bigint, name text)
+language sql
+stable
+as $$
+  select q.id, q.name
+  from (
+    select i.queue_id from queue_option i where i.name = 'limits' and i.value ?| names offset 0
+  ) o
+  cross join lateral (select * from queue v where v.id = o.queue_id and v.current offset 0) q
+$$;
+
+comment on function _queues_of_limits is 'Private: returns the queues that use any of the named limits.';
+
+-- _rate_limited_until: returns one row with the time from which a queue's rate_limit allows a
+-- start. It is null or in the past if it allows one now.
+--
+-- Notes:  The planner inlines this function.
+create or replace function _rate_limited_until(target queue, state throttle)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select e.until + coalesce(target.rate_interval - state.counted_for, '0')
+  from _last_excess_start(state.counted_until, state.counted, target.rate_limit - 1) e (until)
+$$;
+
+comment on function _rate_limited_until is 'Private: returns one row with the time from which a queue''s rate_limit allows a start. It is null or in the past if it allows one now.';
+
+-- _require_limits: rejects a name that is not a named limit.
+--
+-- Locks:  the rows of named_limit (FOR KEY SHARE), so drop_limit waits and set_limit does not.
+-- Raises: 22023.
+create or replace function _require_limits(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  missing text collate "default";
+begin
+  select coalesce('limit "' || left(u.name, 200) || '"', 'the name is null') into missing
+  from unnest(names) u (name)
+  where not exists (select from named_limit l where l.name = u.name collate "C" for key share)
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = missing, hint = 'Create it with set_limit.';
+  end if;
+end
+$$;
+
+comment on function _require_limits is 'Private: rejects a name that is not a named limit.';
+
+-- create_limit: creates a named limit if it does not exist.
+--
+-- Locks:  the new row of named_limit.
+-- Raises: 22023 for invalid arguments.
+create or replace function create_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('create_limit');
+  if (name collate "C" ~ '^[A-Za-z0-9_.:/-]{1,100}$') is not true then
+    raise exception 'limit name is not valid'
+      using errcode = '22023',
+        detail = coalesce('limit "' || left(name, 200) || '"', 'name is null'),
+        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
+  elsif (amount between 1 and _max_cost()) is not true then
+    raise exception 'amount is out of range'
+      using errcode = '22023',
+        detail = 'amount = ' || coalesce(amount::text, 'null'),
+        hint = format('The range is 1 to %s. To stop all claims, use pause_limit.', _max_cost());
+  end if;
+  perform _check_not_null('per', per), _check_lease('per', per);
+  insert into named_limit (name, amount, per)
+  select name, amount, _fixed_interval(per)
+  -- ON CONFLICT alone would wait for a transaction that changes the limit.
+  where not exists (select from named_limit l where l.name = name collate "C")
+  on conflict do nothing;
+  return found;
+end
+$$;
+
+comment on function create_limit is $comment$
+Creates a named limit, unless it exists.
+
+An existing limit is left unchanged, so every deployment can repeat the call. Returns whether the
+limit was created.
+
+Arguments:
+  name: As in `set_limit`.
+  amount: As in `set_limit`.
+  per: As in `set_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.create_limit('llm/requests', 500, '1 minute');
+  -- t
+$comment$;
+
+-- drop_limit: drops a named limit that no queue uses.
+--
+-- Locks:  its rows of named_limit and limit_pause, and of limit_usage (SKIP LOCKED).
+-- Raises: as _require_limits; JQ004 if a queue uses the limit; 25001 above READ COMMITTED.
+create or replace function drop_limit(name text)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  used_by text;
+begin
+  perform _check_caller('drop_limit');
+  perform _require_read_committed('dropping a limit');
+  -- This waits for a transaction that attaches the limit, so that the test below sees its queue.
+  delete from named_limit l where l.name = name collate "C";
+  if not found then
+    perform _require_limits(array[name]);
+    return;
+  end if;
+  select min(q.name) into used_by from _queues_of_limits(array[name]) q;
+  if used_by is not null then
+    raise exception 'cannot drop a limit that a queue uses'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" uses limit "%s"', used_by, name),
+        hint = 'First change the queue''s option limits with alter_queue.';
+  end if;
+  delete from limit_pause p where p.name = name collate "C";
+  -- A locked row is being replaced by a claim that began while its queue had the limit.
+  delete from limit_usage u where u.ctid = any (array(
+    select x.ctid from limit_usage x where x.name = name collate "C" for update skip locked));
+end
+$$;
+
+comment on function drop_limit is $comment$
+Drops a named limit, with its pause and the starts that it has counted.
+
+It refuses if a queue uses the limit. A queue with named limits then rejects new jobs whose header
+`cost` names it.
+
+Arguments:
+  name: The name of the limit.
+
+Errors: JQ004, 22023, 25001.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.drop_limit('llm/tokens');
+$comment$;
+
+-- get_queue_limits: returns the rates and named limits of queues.
+--
+-- Raises: as _check_queue_list.
+create or replace function get_queue_limits(queues text[])
+returns table (queue text, rate_limit integer, group_rate_limit integer, limits text[])
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_queue_list(queues);
+  return query
+  select q.name collate "default", q.rate_limit,
+    (select nullif(o.value::integer, unlimited()) from queue_option o
+      where o.queue_id = q.id and o.name = 'group_rate_limit'),
+    (select * from _queue_limits(q.id))
+  from queue q
+  where q.name = any (queues collate "C") and q.current
+  order by q.name;
+end
+$$;
+
+comment on function get_queue_limits is $comment$
+Returns the `rate_limit`, `group_rate_limit` and named limits of each of the queues that exists.
+
+A worker calls it to check that a queue has the limits that its code declares. A column is null if
+the queue has no such limit.
+
+Arguments:
+  queues: The names of the queues.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.alter_queue('emails', rate_limit => 100);
+  select * from pgq_sql.get_queue_limits('{emails}');
+  -- emails | 100 | null | null
+$comment$;
+
+-- list_limits: returns the named limits, with their use and pause.
+create or replace function list_limits()
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  used bigint,
+  paused boolean,
+  paused_until timestamptz,
+  queues text[],
+  waiting text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  -- One scan of the queues for all limits, since each tenant may have a queue and a limit.
+  queues_by_limit constant jsonb := (
+    select jsonb_object_agg(x.name, x.queues)
+    from (
+      select n.name, jsonb_agg(q.name order by q.name) as queues
+      from queue q, _queue_limits(q.id) l (names), unnest(l.names) n (name)
+      where q.current
+      group by n.name
+    ) x);
+begin
+  return query
+  select n.name collate "default", l.amount, l.per, l.used, l.paused_until is not null,
+    nullif(l.paused_until, 'infinity'),
+    array(select jsonb_array_elements_text(queues_by_limit -> n.name)),
+    array(
+      select (select q.name collate "default" from queue q where q.id = p.queue_id and q.current)
+      from _valid_places(l.line, clock) p
+      order by p.priority desc, p.since, p.queue_id)
+  from named_limit n
+  cross join lateral _limit_state(n.name, clock) l
+  order by n.name;
+end
+$$;
+
+comment on function list_limits is $comment$
+Returns the named limits in order of name, with the columns of the view `named_limits`.
+
+Unlike the view, it is also available to workers, which export these figures as metrics.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select name, amount, used, paused from pgq_sql.list_limits();
+  -- llm/tokens | 90000 | 0 | f
+$comment$;
+
+-- pause_limit: pauses or resumes a named limit.
+--
+-- Locks:  as pause_limits.
+-- Raises: as pause_limits.
+create or replace function pause_limit(name text, duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limit');
+  end if;
+  return pause_limits(array[name], duration);
+end
+$$;
+
+comment on function pause_limit is $comment$
+Pauses a named limit, so that claims return no job of the queues that use it, or resumes it.
+
+The call never shortens a pause, except that a `duration` of zero resumes. Do not pass a provider's
+`Retry-After` of zero, which would end the pause of another consumer. Running jobs and `enqueue` are
+not affected.
+
+Returns false if the limit was already paused for at least as long, or if it had no pause to end.
+
+Arguments:
+  name: The name of the limit.
+  duration: How long the pause lasts, 0 to 9007199254740 ms. Null means until it is resumed.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.pause_limit('llm/requests', '20 seconds');
+  -- t
+$comment$;
+
+-- pause_limits: pauses or resumes named limits.
+--
+-- Locks:  as _require_limits; their rows of limit_pause, in order of name; as _notify_if_idle.
+-- Raises: as _require_limits; 22023 for invalid arguments.
+-- Notes:  A claim statement that began earlier may still return jobs.
+create or replace function pause_limits(names text[], duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  pause_end constant timestamptz := _checked_pause_end(null, duration, clock);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limits');
+  end if;
+  perform _check_not_null('names', names), _require_limits(names);
+  if pause_end > clock then
+    insert into limit_pause as p (name, until)
+    select distinct u.name collate "C", pause_end from unnest(names) u (name) order by 1
+    on conflict (name) do update set until = excluded.until where p.until < excluded.until;
+    return found;
+  end if;
+
+  delete from limit_pause p
+  where p.name = any (array(
+    select x.name from limit_pause x
+    where x.name = any (names collate "C") and x.until > clock
+    order by x.name
+    for update));
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(q.id) from _queues_of_limits(names) q;
+  return true;
+end
+$$;
+
+comment on function pause_limits is $comment$
+Pauses or resumes several named limits, as `pause_limit` does for one.
+
+Use it instead of several calls in one transaction, which could deadlock with another transaction.
+Returns whether any limit changed.
+
+Arguments:
+  names: The names of the limits.
+  duration: As in `pause_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.pause_limits('{llm/requests,llm/tokens}', '20 seconds');
+  -- t
+$comment$;
+
+-- set_limit: creates or changes a named limit.
+--
+-- Locks:  its row of named_limit; as _notify_if_idle.
+-- Raises: as create_limit.
+create or replace function set_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('set_limit');
+  if create_limit(name, amount, per) then
+    return true;
+  end if;
+  update named_limit l
+  set amount = amount, per = _fixed_interval(per)
+  where l.name = name collate "C" and (l.amount, l.per) <> (amount, _fixed_interval(per));
+  if not found then
+    return false;
+  end if;
+  -- Idle consumers sleep until the time that the old values allowed.
+  perform _notify_if_idle(q.id) from _queues_of_limits(array[name]) q;
+  return true;
+end
+$$;
+
+comment on function set_limit is $comment$
+Creates or changes a named limit, which is a rate that queues can share.
+
+The option `limits` of `create_queue` attaches it to a queue. Each claim of a job is then charged
+the job's cost, which is 1 unless the header `cost` of `enqueue` gives another. The costs that are
+claimed within any window add up to at most `amount`. The window is 10% longer than `per`, by at
+most one second, because a job reaches the provider a varying time after its claim.
+
+A claim stops at the first job that does not fit in all the limits of its queue. The queue then
+waits in line: other queues leave room for that job, unless theirs has a higher priority, or the
+same priority and has waited longer. The queue loses its place when it starts a job, or if no
+consumer claims within a second of the time at which the job fits. A job that costs more than
+`amount` runs alone in an empty window.
+
+A claim that finds a due job locks the limits of its queue until the transaction ends, and other
+claims under these limits return no jobs meanwhile. Commit each claim at once.
+
+A change keeps the starts that the limit has counted. Returns whether anything changed.
+
+Arguments:
+  name: The name of the limit, 1 to 100 bytes: ASCII letters, digits and `_ - . : /`.
+  amount: The maximum sum of the costs in a window, 1 to 10^15.
+  per: The interval, at least 1 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  -- t
+$comment$;
+
+-- _job_cost: returns what a job with the header `cost` costs of a named limit.
+--
+-- Notes:  Only an enqueue checks the header, so a claim must accept any value.
+create or replace function _job_cost(cost jsonb, name text)
+returns bigint
+language sql
+immutable
+return case when jsonb_typeof(cost -> name) = 'number' and cost -> name >= '0'
+  then least(ceil((cost -> name)::numeric), _max_cost())::bigint
+  else 1 end;
+
+comment on function _job_cost is 'Private: returns what a job with the header `cost` costs of a named limit.';
+
+-- _valid_places: returns the places of a line whose jobs still wait for a claim.
+--
+-- Notes:  The test is made here, so that cancel, pause_queue and the other changes of a job or
+--         queue need no lock on a limit.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _valid_places(line limit_place[], clock timestamptz)
+returns setof limit_place
+language sql
+stable
+as $$
+  select p.*
+  from unnest(line) p
+  where p.fits_at > clock - _place_timeout()
+    and exists (
+      select from job j
+      where j.id = p.job_id and j.run_at <= clock and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      offset 0)
+    and exists (
+      select from queue q
+      where q.id = p.queue_id and q.current and not _is_paused(q.id, q.paused)
+      offset 0)
+$$;
+
+comment on function _valid_places is 'Private: returns the places of a line whose jobs still wait for a claim.';
+
+-- _reserved_for_others: returns one row with the part of a named limit that a job must leave for
+-- the queues before it in the line, and the time at which that may become less.
+--
+-- Notes:  `since` is that of the queue's own place. Without one, the queue is last of its priority.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _reserved_for_others(
+  line limit_place[],
+  amount bigint,
+  span interval,
+  queue_id bigint,
+  priority integer,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (cost bigint, until timestamptz)
+language sql
+stable
+as $$
+  select least(coalesce(sum(p.cost), 0), amount)::bigint,
+    -- Either the place is not used and ends, or its job starts and later leaves the window.
+    min(least(p.fits_at + _place_timeout(), greatest(p.fits_at, clock) + span))
+  from _valid_places(line, clock) p
+  where p.queue_id <> _reserved_for_others.queue_id
+    and (-p.priority, p.since, p.queue_id) < (
+      -_reserved_for_others.priority, coalesce(_reserved_for_others.since, 'infinity'),
+      _reserved_for_others.queue_id)
+    -- A start now cannot delay a job that a pause or another limit holds for a whole window.
+    and p.fits_at < clock + span
+$$;
+
+comment on function _reserved_for_others is 'Private: returns one row with the part of a named limit that a job must leave for the queues before it in the line, and the time at which that may become less.';
 
 -- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
 --
@@ -19673,34 +20729,6 @@ $$;
 
 comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
 
--- _call_enqueue: calls enqueue with the fields of a request.
---
--- Locks:  as enqueue.
--- Raises: as enqueue.
-create or replace function _call_enqueue(
-  queue text,
-  r job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  result constant record := enqueue(
-    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
-    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
-    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
-    r.depends_on, r.on_dead, r.headers, r.options);
-begin
-  job_id := result.job_id;
-  outcome := result.outcome;
-end
-$$;
-
-comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
-
 -- _complete_request: runs the stages of enqueue that check and resolve a request, and returns it.
 -- The caller has applied _apply_job_options.
 --
@@ -19834,7 +20862,7 @@ begin
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
     elsif ids[i] is null then
-      -- _call_enqueue would add about 5% to each job.
+      -- Unlike _enqueue_request, enqueue skips the stages that a job does not need.
       result := enqueue(
         target.name, request.payload, request.priority, request.delay, request.run_at,
         request.max_attempts, request.visibility_timeout, request.expires_in, request.retry_backoff,
@@ -19851,6 +20879,35 @@ end
 $$;
 
 comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
+
+-- _enqueue_request: does what enqueue does, for a request that was accepted earlier.
+--
+-- Locks:  as enqueue.
+-- Raises: as enqueue, but not for the header `cost`, since no producer could correct it now.
+create or replace function _enqueue_request(
+  queue text,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue := _find_queue(queue);
+  result record;
+begin
+  if request.options <> '{}' then
+    target := _apply_job_options(target, request.options);
+  end if;
+  result := _add_job(target, _complete_request(target, request));
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+comment on function _enqueue_request is 'Private: does what enqueue does, for a request that was accepted earlier.';
 
 -- _insert_new_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
 -- `shared` has the run options of all jobs.
@@ -20889,7 +21946,7 @@ begin
   where u.place = any (array(select g.place from given g join received r on r.key = g.key));
   perform _reserve_outbox_keys(target, messages);
   foreach message in array messages loop
-    perform _call_enqueue(queue, _outbox_request(
+    perform _enqueue_request(queue, _outbox_request(
       message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;
@@ -20978,6 +22035,9 @@ begin
     if not _is_valid_position(priority, delay, run_at, _now()) then
       perform _check_job(target, payload, headers, priority, delay, run_at);
     end if;
+  end if;
+  if headers ? 'cost' then
+    perform _check_costs(target.id, array[headers], is_batch => false);
   end if;
 
   -- A plain job has no settings and no keys. A queue's policy gives every job a key.
@@ -21076,7 +22136,8 @@ Arguments:
     ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
-  headers: A JSON object of up to `max_payload` bytes.
+  headers: A JSON object of up to `max_payload` bytes. In a queue with named limits, its key `cost`
+    maps the names of limits to integers from 0 to 10^15. A limit that it omits is charged 1.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:
@@ -21193,6 +22254,9 @@ begin
         _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
         _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
         _array_bounds(dedup_keys)]);
+    if exists (select from unnest(headers) h where h ? 'cost') then
+      perform _check_costs(target.id, headers, is_batch => true);
+    end if;
   end if;
   if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
@@ -21495,6 +22559,9 @@ begin
         target := _apply_job_options(target, request.options);
       end if;
       request := _complete_request(target, request);
+      if request.headers ? 'cost' then
+        perform _check_costs(target.id, array[request.headers], is_batch => false);
+      end if;
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
@@ -23885,6 +24952,24 @@ comment on column group_settings.paused is 'Whether the group is paused now.';
 comment on column group_settings.paused_until is
   'End of the pause. Null if the group is not paused or the pause has no end.';
 
+-- named_limits: the named limits, with their use and pause.
+create or replace view named_limits as
+select l.name, l.amount, l.per, l.used, l.paused, l.paused_until, l.queues, l.waiting
+from list_limits() l;
+
+comment on view named_limits is 'The named limits, with their use and pause.';
+comment on column named_limits.name is 'Name of the limit.';
+comment on column named_limits.amount is 'Maximum sum of the costs that are claimed in any window.';
+comment on column named_limits.per is
+  'The declared interval. The window is 10% longer, by at most one second.';
+comment on column named_limits.used is 'Sum of the costs that were claimed in the current window.';
+comment on column named_limits.paused is 'Whether the limit is paused now.';
+comment on column named_limits.paused_until is
+  'End of the pause. Null if the limit is not paused or the pause has no end.';
+comment on column named_limits.queues is 'The queues that use the limit.';
+comment on column named_limits.waiting is
+  'The queues whose next job does not fit in one of their limits, first in line first.';
+
 -- workers: the workers that call report_worker.
 create or replace view workers as
 select
@@ -24806,8 +25891,8 @@ comment on function _delete_dormant_schedules is 'Private: deletes those of the 
 
 -- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
 --
--- Locks:  as enqueue.
--- Raises: as enqueue.
+-- Locks:  as _enqueue_request.
+-- Raises: as _enqueue_request.
 -- Notes:  The tick is passed as run_at because the job may be enqueued slightly early.
 create or replace function _enqueue_tick(
   due schedule,
@@ -24827,6 +25912,7 @@ declare
   frequent_attempts constant integer := 5;
   job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
   target queue;
+  request job_request;
 begin
   -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
   -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
@@ -24840,15 +25926,22 @@ begin
         || coalesce(job_options, '{}');
     end if;
   end if;
-  select e.job_id, e.outcome into job_id, outcome
-  from enqueue(
-    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-    retry_jitter => due.retry_jitter, group_key => due.group_key,
-    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
-    options => job_options) e;
+  request.payload := due.payload;
+  request.priority := due.priority;
+  request.run_at := tick;
+  request.max_attempts := due.max_attempts;
+  request.visibility_timeout := due.visibility_timeout;
+  request.expires_in := due.expires_in;
+  request.retry_backoff := due.retry_backoff;
+  request.retry_factor := due.retry_factor;
+  request.retry_delay := due.retry_delay;
+  request.retry_max_delay := due.retry_max_delay;
+  request.retry_jitter := due.retry_jitter;
+  request.group_key := due.group_key;
+  request.dedup_key := due.dedup_key;
+  request.headers := _tick_headers(due.headers, due.name, tick);
+  request.options := job_options;
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_request(due.queue, request) e;
 end
 $$;
 
@@ -29952,6 +31045,12 @@ begin
       'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
+  if options['limits'] <> 'null' and options['limits'] @? 'strict $ ? (@.type() != "array"
+    || @.size() > 8 || exists (@[*] ? (@.type() != "string")))'
+  then
+    raise exception 'limits is % but must be an array of up to 8 names',
+      left(options['limits']::text, 50) using errcode = '22023';
+  end if;
   if options['max_backlog'] <> 'null'
     and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
   then
@@ -30223,7 +31322,8 @@ comment on function _reset_queue_settings is 'Private: restores the named settin
 
 -- _set_queue_options: stores validated queue options, and returns whether any changed.
 --
--- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
+-- Locks:  as _require_limits; the rows of queue_option. The caller has called _lock_queue_table.
+-- Raises: as _require_limits.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
 --         max_crashes gets its default instead. A queue without that option or group_rate_limit has
 --         no such limit, so unlimited() removes them.
@@ -30235,11 +31335,19 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
+  limits text[];
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
     -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
     perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
+  end if;
+  if options['limits'] <> 'null' then
+    -- Claims take the locks of the limits in this order.
+    limits := array(
+      select distinct jsonb_array_elements_text(options['limits']) collate "C" order by 1);
+    perform _require_limits(limits);
+    options['limits'] := coalesce(to_jsonb(nullif(limits, '{}')), 'null');
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
@@ -30338,6 +31446,9 @@ begin
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
+  if options_changed and (options ? 'limits' or 'limits' = any (reset)) then
+    perform _notify_if_idle(before.id);
+  end if;
   if updated is not distinct from before then
     return options_changed;
   end if;
@@ -30348,9 +31459,14 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
-    delete from throttle t where t.ctid = any (array(
-      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Claims record their leases only while the queue has a limit, so the first claim under a new
+    -- one must find them. A locked row is being replaced by an open claim.
+    if coalesce(before.max_running, before.rate_limit) is null
+      or coalesce(updated.max_running, updated.rate_limit) is null
+    then
+      delete from throttle t where t.ctid = any (array(
+        select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    end if;
     -- Idle consumers sleep until the time that the old limits allowed.
     if coalesce(before.max_running, before.rate_limit) is not null then
       perform _notify_if_idle(updated.id);
@@ -30540,6 +31656,8 @@ Options:
   group_rate_limit: The maximum number of attempts of one group that start in any
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  limits: An array of up to 8 names of limits that `set_limit` has created. Each claim of a job is
+    charged to all of them.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
     left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
@@ -37532,7 +38650,7 @@ $$;
 
 comment on function _explain_group is 'Private: returns what keeps a job from a slot of its group: a dead job, the group''s pause or rate, and a live job.';
 
--- _explain_limits: returns the limits that a queue has reached.
+-- _explain_limits: returns which of max_running and rate_limit a queue has reached.
 --
 -- Notes:  Follows _lock_limit_usage. Between setting a limit and the next successful claim there is
 --         no throttle row, and the leases are sought among the first jobs of each lane.
@@ -37571,17 +38689,13 @@ begin
   select 'rate limit',
     format('the queue has reached its rate_limit of %s per %s',
       target.rate_limit, target.rate_interval),
-    null::bigint, max(s.ends_at)
-  from (
-    select c.ends_at, sum(c.n) over (order by c.ends_at desc) as starts
-    from unnest(state.counted_until, state.counted) c (ends_at, n)
-  ) s
-  where s.starts >= target.rate_limit
-  having max(s.ends_at) > clock;
+    null::bigint, r.ends_at
+  from _rate_limited_until(target, state) r (ends_at)
+  where r.ends_at > clock;
 end
 $$;
 
-comment on function _explain_limits is 'Private: returns the limits that a queue has reached.';
+comment on function _explain_limits is 'Private: returns which of max_running and rate_limit a queue has reached.';
 
 -- _explain_links: returns the child or dependency that keeps a job from running, if there is one.
 --
@@ -37650,6 +38764,50 @@ end
 $$;
 
 comment on function _explain_links is 'Private: returns the child or dependency that keeps a job from running, if there is one.';
+
+-- _explain_named_limits: returns the named limits that hold a queue's jobs.
+--
+-- Notes:  It describes the job with which the queue waits in line, because no later job passes that
+--         one. If there is none, it describes `job_id`, which can be null.
+create or replace function _explain_named_limits(queue_id bigint, job_id bigint, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  limits constant text[] := (select * from _queue_limits(queue_id));
+  place limit_place;
+  next_id bigint;
+begin
+  if limits is null then
+    return;
+  end if;
+  place := _own_place(queue_id, limits, clock);
+  next_id := coalesce(place.job_id, job_id);
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', w.name, w.amount, w.per, v.state),
+    v.blocking_job_id, nullif(v.until, 'infinity')
+  from _limit_waits(queue_id, limits, next_id, place.since, clock) w
+  cross join lateral (
+    values
+      ('limit paused', 'is paused', null, w.paused_until),
+      ('named limit',
+        format('has no room for job %s, which costs %s: %s is used', next_id, w.cost, w.used)
+          || case when w.reserved > 0 then format(', and other queues wait for %s', w.reserved)
+            else '' end,
+        nullif(next_id, job_id), w.fits_at)
+  ) v (reason, state, blocking_job_id, until)
+  where v.until > clock
+  order by v.until desc, w.name;
+end
+$$;
+
+comment on function _explain_named_limits is 'Private: returns the named limits that hold a queue''s jobs.';
 
 -- _explain_next_in_group: returns the main reason why a group does not start its next job, if any.
 create or replace function _explain_next_in_group(
@@ -37877,7 +39035,9 @@ begin
   select * from _explain_group(target, subject, clock) where subject.group_key is not null
   union all
   select * from _explain_limits(target, clock)
-  where coalesce(target.max_running, target.rate_limit) is not null;
+  where coalesce(target.max_running, target.rate_limit) is not null
+  union all
+  select * from _explain_named_limits(target.id, subject.id, clock);
   blocked := found;
 
   -- An error can precede a wait that has ended, so it counts only during the backoff.
@@ -37926,6 +39086,7 @@ cancelled has the reason `failed dependency`.
 * `group paused`, `group rate limit`: the group is paused or has reached its rate.
 * `group`: other jobs hold the group's slots or get them first.
 * `max running`, `rate limit`: the queue has reached that limit.
+* `limit paused`, `named limit`: a named limit is paused, or has no room for the queue's next job.
 * `unknown task`: the last worker that claimed the job does not know its task.
 * `no live worker`: no worker that calls `report_worker` serves the queue.
 * `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
@@ -38512,18 +39673,18 @@ as $$
         'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
         'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
         'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
-        'discarded_job', 'imported_job']),
+        'discarded_job', 'imported_job', 'limit_usage']),
       ('jobs', false, array[
         'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
       ('logged', true, array[
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action']),
+        'operator_action', 'limit_pause']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
-        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor']),
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit']),
       ('unlogged', false, array[
         'import_line', 'import_id'])
   ) v (class, flushed, names)
@@ -43232,7 +44393,12 @@ as $$
       and exists (select from _explain_limits(target, _now()))
     then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
       'the limit with alter_queue, or enqueue fewer jobs.'
-    else usual end
+    else coalesce((
+      select format('More workers do not help, because %s. %s', e.detail, case e.reason
+        when 'limit paused' then 'If the reason for that has ended, resume it with pause_limit.'
+        else 'Raise the limit with set_limit, or enqueue fewer jobs.' end)
+      from _explain_named_limits(target.id, null, _now()) e
+      limit 1), usual) end
   from queue target
   where target.id = queue_id and target.current
 $$;
@@ -43568,8 +44734,8 @@ comment on function _parked_groups is 'Private: returns the groups of a queue in
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         a recent start that the limit has counted is therefore evidence too. Other watermarks
---         are not, because each sweep adds one.
+--         a recent start that the limit has counted is therefore evidence too, and so is a place in
+--         the line of a named limit. Other watermarks are not, because each sweep adds one.
 --         A sweep advances the watermark past the last claims of a worker that has ended, however
 --         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
 --         has the labels of those that did not stop cleanly.
@@ -43594,11 +44760,14 @@ as $$
   ) or exists (
     select
     from (
-      select t.counted_until from throttle t where t.queue_id = target.id
+      select t.counted_until, t.counted_for from throttle t where t.queue_id = target.id
       order by t.seq desc limit 1
     ) latest
     where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
+      and since + coalesce(latest.counted_for, target.rate_interval) < any (latest.counted_until)
+  ) or exists (
+    select from _queue_limits(target.id) l (names)
+    where (_own_place(target.id, l.names, clock)).job_id is not null
   ) or exists (
     select
     from lane l
@@ -43944,6 +45113,54 @@ immutable
 return (m.run_seconds - greatest(m.runs - m.failed, 0) * m.max_run_seconds) / nullif(m.failed, 0);
 
 comment on function _mean_failed_seconds is 'Private: returns the lowest possible mean time of a minute''s failed runs, or null if none failed. It assumes that every other run took as long as the longest one.';
+
+-- _limit_findings: returns doctor's findings about named limits that are paused without end, and
+-- jobs that cost more than a whole limit.
+create or replace function _limit_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'info', 'paused limit', format('limit "%s"', l.name),
+    format('the limit of %s per %s is paused without end, and holds queue "%s"%s',
+      l.amount, l.per, l.queues[1],
+      ' and ' || nullif(cardinality(l.queues) - 1, 0) || ' more'),
+    format('If the reason for the pause has ended, run: select %I.pause_limit(%L, ''0'');',
+      current_schema(), l.name)
+  from list_limits() l
+  where l.paused and l.paused_until is null and l.queues <> '{}';
+
+  return query
+  select 'warning', 'oversized job', format('queue "%s"', q.name),
+    format('job %s costs %s, but limit "%s" is %s per %s', o.id, o.cost, o.name, o.amount, o.per),
+    'Such a job runs alone in an empty window, and exceeds the limit. Split its work, correct its '
+      'cost, or raise the limit with set_limit.'
+  from queue q
+  cross join lateral _queue_limits(q.id) u (names)
+  cross join lateral (
+    select j.id, _job_cost(j.headers -> 'cost', n.name) as cost, n.name, n.amount, n.per
+    from (select * from named_limit x where x.name = any (u.names) offset 0) n
+    cross join lateral _queue_lanes(q.id, clock) l
+    cross join lateral _first_jobs(l.id, l.tail, 'infinity', _lane_sample_size()) j
+    where _job_cost(j.headers -> 'cost', n.name) > n.amount
+    limit 1
+  ) o
+  where q.current
+  order by q.name;
+end
+$$;
+
+comment on function _limit_findings is 'Private: returns doctor''s findings about named limits that are paused without end, and jobs that cost more than a whole limit.';
 
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
@@ -45040,6 +46257,7 @@ begin
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
+  return query select * from _limit_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();
@@ -45598,6 +46816,89 @@ $$;
 
 comment on function _privilege_findings is 'Private: returns a finding of doctor for each role that has excess privileges.';
 
+-- _admit_candidates: locks up to n of the first candidates that fit in a queue's named limits.
+-- `refused_id` is the job at which it stopped because that does not fit, or null.
+--
+-- Locks:  the admitted rows (SKIP LOCKED). The caller holds the locks of the limits.
+-- Notes:  `since` is that of the queue's place. `ids` and `keys` are the ids and groups of the
+--         admitted jobs.
+create or replace function _admit_candidates(
+  queue_id bigint,
+  limits text[],
+  candidates tid[],
+  n integer,
+  since timestamptz,
+  clock timestamptz,
+  out admitted tid[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  candidate record;
+  priority integer;
+  amounts bigint[];
+  rooms bigint[];
+  spent bigint[] := array_fill(0::bigint, array[cardinality(limits)]);
+  needed bigint[] := spent;
+begin
+  admitted := '{}';
+  for candidate in
+    select u.ctid, j.*
+    from unnest(candidates) u (ctid)
+    cross join lateral (
+      select x.id, x.group_key, _priority_of(x.lane_id) as priority, x.headers -> 'cost' as cost
+      from job x where x.ctid = u.ctid
+      offset 0
+    ) j
+  loop
+    -- The room depends on the position in the line. A paused limit has none.
+    if candidate.priority is distinct from priority then
+      priority := candidate.priority;
+      select array_agg(l.amount),
+        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost end)
+      into amounts, rooms
+      from unnest(limits) u (name)
+      left join lateral _limit_state(u.name, clock) l on true
+      cross join lateral _reserved_for_others(
+        l.line, l.amount, l.span, queue_id, priority, since, clock) r;
+    end if;
+    for i in 1..cardinality(limits) loop
+      -- A job that costs more than the whole amount fits in an empty window.
+      needed[i] := spent[i] + least(_job_cost(candidate.cost, limits[i]), amounts[i]);
+      -- A job that costs nothing fits even if the room is negative.
+      if rooms[i] is null or needed[i] > greatest(rooms[i], spent[i]) then
+        refused_id := candidate.id;
+        return;
+      end if;
+    end loop;
+
+    -- Locking comes last, so that a claim that admits nothing writes nothing.
+    continue when _try_lock_ready(array[candidate.ctid], 1, clock) = '{}';
+    admitted := admitted || candidate.ctid;
+    ids := ids || candidate.id;
+    keys := keys || candidate.group_key;
+    exit when cardinality(admitted) = n;
+    spent := needed;
+    -- A start ends the queue's place, so the room of its further jobs must be read again.
+    if since is not null then
+      since := null;
+      priority := null;
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _admit_candidates is 'Private: locks up to n of the first candidates that fit in a queue''s named limits. `refused_id` is the job at which it stopped because that does not fit, or null.';
+
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
 -- Locks:  as _try_lock_ready and _lock_group_batch.
@@ -45633,7 +46934,7 @@ $$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
 
--- _choose_candidates: selects the jobs that one round of _run_claim_rounds should try to lease.
+-- _choose_candidates: selects the jobs that one round of _claim_in_rounds should try to lease.
 --
 -- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.
@@ -45765,7 +47066,89 @@ begin
 end
 $$;
 
-comment on function _choose_candidates is 'Private: selects the jobs that one round of _run_claim_rounds should try to lease.';
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+-- _choose_within_limits: selects the jobs for one round of a claim from a queue with named limits.
+-- `refused_id` is the next job if that does not fit. The rest is as in _choose_candidates.
+--
+-- Locks:  as _choose_candidates and _admit_candidates. The caller holds the locks of the limits.
+-- Notes:  With groups, a part of a batch is not the batch that a smaller claim would take: groups
+--         lend priority, and round robin moves its cursor past all candidates. So if a batch does
+--         not fit, this function selects a smaller one. It makes at most four selections.
+create or replace function _choose_within_limits(
+  target queue,
+  limits text[],
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  place constant limit_place := _own_place(target.id, limits, _now());
+  -- This is empty for a queue without groups.
+  cursors constant group_cursor[] := array(select c from _group_cursors(target.id) c);
+  -- While the queue waits, one job is enough to find out whether anything has changed.
+  size integer := case when place.fits_at > _now() then 1 else n end;
+  chosen record;
+  fit record;
+  is_final boolean;
+begin
+  loop
+    chosen := _choose_candidates(
+      target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
+    if cardinality(chosen.free) > 0 then
+      chosen.candidates := _order_candidates(chosen.free, chosen.candidates, true);
+    end if;
+    fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
+
+    if fit.refused_id is null then
+      -- The selection fits. If it was the single job of a waiting queue, more may fit.
+      is_final := size = n or refused_id is not null or fit.ids is null;
+      size := n;
+    else
+      -- The first part of the selection is correct if the jobs have no groups, or form one batch.
+      refused_id := fit.refused_id;
+      is_final := size = 1 or together or cursors = '{}';
+      size := case size when n then greatest(cardinality(fit.admitted), 1) else 1 end;
+    end if;
+    -- Groups that have started no job keep their turn.
+    if not is_final or fit.refused_id is not null and fit.ids is null then
+      perform _move_group_cursor(c.lane_id, c.step + 1, saved.group_key)
+      from _group_cursors(target.id) c
+      join unnest(cursors) saved on saved.lane_id = c.lane_id and saved.group_key <> c.group_key;
+    end if;
+    exit when is_final;
+  end loop;
+
+  select chosen.use_round_robin, '{}'::bigint[], fit.admitted, chosen.clock, chosen.skipped_jobs,
+    chosen.reached_target, chosen.jobs_may_remain, chosen.states, fit.ids, fit.keys
+  into use_round_robin, free, candidates, clock, skipped_jobs, reached_target, jobs_may_remain,
+    states, ids, keys;
+end
+$$;
+
+comment on function _choose_within_limits is 'Private: selects the jobs for one round of a claim from a queue with named limits. `refused_id` is the next job if that does not fit. The rest is as in _choose_candidates.';
 
 -- _evaluate_dependencies: evaluates the prerequisites of jobs of one queue and returns how many
 -- may run. The others are parked, or cancelled or held according to on_dead.
@@ -46970,8 +48353,8 @@ $$;
 
 comment on function _has_late_jobs is 'Private: returns whether a producer that has ended has left a job below a head of a queue.';
 
--- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
--- settled or renewed. The result is null or in the past if they allow one now.
+-- _limited_until: returns when rate_limit, max_running and a queue's named limits next allow a
+-- start, if no lease is settled or renewed. It is null or in the past if they allow one now.
 --
 -- Locks:  none, so that it never makes a concurrent claim return empty.
 -- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
@@ -46988,9 +48371,18 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  limits constant text[] := (select * from _queue_limits(target.id));
+  place limit_place;
+  named_until timestamptz;
   used throttle;
   lease_ends timestamptz[];
 begin
+  if limits is not null then
+    -- The time in the place is outdated if a limit has changed since the queue's last claim.
+    place := _own_place(target.id, limits, clock);
+    select greatest(max(w.paused_until), max(w.fits_at)) into named_until
+    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+  end if;
   select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if found then
     lease_ends := array(
@@ -47007,17 +48399,12 @@ begin
       group by l.id
       order by 1 desc);
   end if;
-  return greatest(lease_ends[target.max_running], (
-    select max(b.until)
-    from (
-      select c.until, sum(c.n) over (order by c.until desc) as starts
-      from unnest(used.counted_until, used.counted) c (until, n)
-    ) b
-    where b.starts >= target.rate_limit));
+  return greatest(
+    lease_ends[target.max_running], (select * from _rate_limited_until(target, used)), named_until);
 end
 $$;
 
-comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
+comment on function _limited_until is 'Private: returns when rate_limit, max_running and a queue''s named limits next allow a start, if no lease is settled or renewed. It is null or in the past if they allow one now.';
 
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
@@ -47064,7 +48451,9 @@ begin
   -- An empty queue has no delay.
   if run_at is not null or deferred then
     due := least(run_at, case when deferred then _now() end);
-    if coalesce(target.max_running, target.rate_limit) is not null then
+    if coalesce(target.max_running, target.rate_limit) is not null
+      or exists (select from _queue_limits(target.id))
+    then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
@@ -47830,7 +49219,7 @@ begin
   -- 1. Read the queue.
   loop
     select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
+      coalesce(q.max_running, q.rate_limit) is not null or exists (select from _queue_limits(q.id)),
       exists (
         select from lane l
         where l.id between _first_lane(q.id) and _last_lane(q.id)
@@ -48067,6 +49456,193 @@ $$;
 
 comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
 
+-- _claim_in_rounds: claims up to n jobs from a queue with groups or limits. `has_side_rows` means
+-- that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose
+-- locks the caller holds, or null. The other arguments are as in _run_claim.
+--
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _choose_within_limits,
+--         _charge_limits, _count_and_hold_groups, _park_blocked_groups and _release_suspects.
+-- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
+-- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
+--         rounds.
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint,
+  limits text[] default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  refused_id bigint;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    if limits is null then
+      chosen := _choose_candidates(
+        target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+    else
+      chosen := _choose_within_limits(
+        target, limits, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+      refused_id := chosen.refused_id;
+    end if;
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
+        j.lease_until, j.last_error, j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else c.group_position end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by c.group_position, c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      c.group_position, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Charge the named limits, and apply the pauses and rates of groups, if the queue has any.
+    if limits is not null then
+      perform _charge_limits(target.id, limits, chosen.ids, refused_id, chosen.clock);
+    end if;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end
+      and refused_id is null;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups or limits. `has_side_rows` means that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose locks the caller holds, or null. The other arguments are as in _run_claim.';
+
 -- _claim_one_queue: calls _run_claim. With `missing_ok`, it returns no rows if the queue does
 -- not exist, as when it was dropped after it matched a pattern.
 --
@@ -48107,11 +49683,13 @@ $$;
 
 comment on function _claim_one_queue is 'Private: calls _run_claim. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
 
--- _claim_under_limits: claims as many of n jobs as max_running and rate_limit allow.
+-- _claim_under_limits: claims as many of n jobs as max_running, rate_limit and the queue's named
+-- limits allow.
 --
--- Locks:  as _lock_limit_usage and _run_claim_rounds.
--- Raises: as _run_claim_rounds.
--- Notes:  The arguments are those of _run_claim_rounds.
+-- Locks:  as _lock_limit_usage; tries _named_limit_lock_key for each named limit, held until the
+--         transaction ends; as _claim_in_rounds.
+-- Raises: as _claim_in_rounds.
+-- Notes:  The arguments are those of _claim_in_rounds.
 create or replace function _claim_under_limits(
   queue text,
   worker text,
@@ -48135,6 +49713,8 @@ as $$
 declare
   reserved_locks constant integer := 400;
   target constant queue := _find_queue(queue);
+  limits constant text[] := (select * from _queue_limits(target.id));
+  clock constant timestamptz := _now();
   state throttle;
 begin
   if target.paused then
@@ -48147,29 +49727,51 @@ begin
       return;
     end if;
   end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
-  if n < 1 or state.queue_id is null then
+
+  -- 1. Apply the queue's own limits. One claim per queue proceeds at a time, and the state is null
+  -- if another holds the limit lock.
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    perform _spend_locks(1);
+    state := _lock_limit_usage(target);
+    n := least(
+      n,
+      target.max_running - cardinality(state.job_ids),
+      target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+    if n < 1 or state.queue_id is null then
+      return;
+    end if;
+  end if;
+
+  -- 2. Lock the named limits. A claim never waits for these locks, so it cannot deadlock.
+  if limits is not null then
+    -- The consumers of an empty queue must not make the claims of other queues fail.
+    if (select d.at <= clock from _first_due_at(target, clock) d (at)) is not true then
+      return;
+    end if;
+    perform _spend_locks(cardinality(limits));
+    for i in 1..cardinality(limits) loop
+      -- test point: named limit lock
+      if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then
+        return;
+      end if;
+    end loop;
+  end if;
+
+  -- 3. Lease the jobs, and count them toward the queue's own limits.
+  if state.queue_id is null then
+    return query select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
+      together, popping, has_side_rows, write_limit, limits);
     return;
   end if;
   return query
   with claimed as materialized (
-    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
-      popping, has_side_rows, write_limit)
+    select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit, limits)
   ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted, counted_for)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
-      -- count for one interval from the end of that hundredth.
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
+      state.counted_until || (max(c.observed_at) + target.rate_interval),
+      state.counted || count(*)::integer, target.rate_interval
     from claimed c
     having count(*) > 0
   ), superseded as (
@@ -48180,7 +49782,7 @@ begin
 end
 $$;
 
-comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running, rate_limit and the queue''s named limits allow.';
 
 -- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
 -- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
@@ -48251,6 +49853,7 @@ begin
     select from queue q
     where q.name = _has_rate.queue collate "C" and q.current
       and (q.rate_limit is not null
+        or exists (select from _queue_limits(q.id))
         or exists (
           select from queue_option o
           where o.queue_id = q.id and o.name = 'group_rate_limit'
@@ -48417,14 +50020,13 @@ begin
     offset 0
   ) running;
 
-  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
-  into state.counted_until, state.counted
-  from (
-    select c.until, sum(c.n)::integer as n
-    from unnest(state.counted_until, state.counted) c (until, n)
-    where c.until > clock
-    group by c.until
-  ) s;
+  -- The starts count for the current rate_interval, even if they were recorded under another.
+  state.counted_for := coalesce(state.counted_for, target.rate_interval);
+  select coalesce(array_agg(s.at - state.counted_for + target.rate_interval), '{}'),
+    coalesce(array_agg(s.n::integer), '{}'), target.rate_interval
+  into state.counted_until, state.counted, state.counted_for
+  from _recent_starts(
+    state.counted_until, state.counted, target.rate_interval, clock + state.counted_for) s;
   state.queue_id := target.id;
   return state;
 end
@@ -48671,8 +50273,8 @@ comment on function _release_suspects is 'Private: releases the newly claimed su
 -- _run_claim: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
 --
 -- Locks:  as _begin_claim; the claimed rows (SKIP LOCKED); as _claim_under_limits,
---         _run_claim_rounds, _release_suspects and _claim_after_suspects.
--- Raises: as _begin_claim and _run_claim_rounds.
+--         _claim_in_rounds, _release_suspects and _claim_after_suspects.
+-- Raises: as _begin_claim and _claim_in_rounds.
 -- Notes:  `max_bytes` is as in settle_and_claim.
 --         `together` takes the jobs from one group, for claim_group.
 --         `write_limit` is the _new_write_limit of a call that makes several claims.
@@ -48715,7 +50317,7 @@ begin
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   elsif target.has_groups or together then
-    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   else
@@ -48782,180 +50384,6 @@ end
 $$;
 
 comment on function _run_claim is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
-
--- _run_claim_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
--- queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.
---
--- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _count_and_hold_groups,
---         _park_blocked_groups and _release_suspects.
--- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
--- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
---         rounds.
-create or replace function _run_claim_rounds(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean,
-  write_limit bigint
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_rounds constant integer := 6;
-  rounds_before_parking constant integer := 3;
-  max_skipped_jobs constant integer := 200;
-  max_parked_per_group constant integer := 1000;
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-  is_last_round boolean;
-begin
-  if target.paused then
-    return;
-  end if;
-  -- The inlined test is cheap, and the function raises the error.
-  if not _is_read_committed() then
-    perform _require_read_committed('claiming from a queue with groups or limits');
-  end if;
-  write_limit := _write_limit_for(n, write_limit);
-
-  for round in 1..max_rounds loop
-    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
-    -- continues. Round robin may go on, because it passes a backlog without writing it.
-    is_last_round := round > 1 and _writes_until(write_limit) = 0;
-
-    -- 1. Select candidates and lock their groups.
-    chosen := _choose_candidates(
-      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
-
-    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        -- Under max_running, the end of the lease must notify idle consumers.
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _run_claim_rounds.worker,
-        lease_until = least(
-          chosen.clock + coalesce(
-            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
-              _run_claim_rounds.worker, chosen.clock)),
-            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
-            _job_timeout(j, target.version, target.visibility_timeout)),
-          _attempt_deadline(j, run_time, chosen.clock, popping))
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
-        j.lease_until, j.last_error, j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else c.group_position end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    -- One suspect affects all rows, because the later jobs of its group are released with it.
-    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
-      or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
-    window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
-      order by c.group_position, c.id)
-    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
-      c.group_position, c.id;
-    get diagnostics taken = row_count;
-
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _count_and_hold_groups(
-        target, chosen.states, chosen.keys, chosen.clock, write_limit);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-
-    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
-    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
-    -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
-    parking_moved_jobs := false;
-    if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
-    then
-      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
-    end if;
-
-    -- 5. Repeat if another scan may find the missing jobs.
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
-    exit when is_last_round and not use_round_robin;
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and max_bytes is not null;
-    n := n - taken;
-  end loop;
-end
-$$;
-
-comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
 
 -- _set_suspect_threshold: sets _suspect_threshold. Null clears it.
 create or replace function _set_suspect_threshold(threshold integer)
@@ -49569,6 +50997,28 @@ exception when lock_not_available or deadlock_detected then
 end
 $$;
 
+create or replace function _call_enqueue(
+  queue text,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  result constant record := enqueue(
+    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
+    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
+    r.depends_on, r.on_dead, r.headers, r.options);
+begin
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
 create or replace function _expires_for(queue_id bigint, lane_id bigint)
 returns boolean
 language plpgsql
@@ -50092,6 +51542,167 @@ begin
 end
 $$;
 
+create or replace function _run_claim_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_candidates(
+      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _run_claim_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
+              _run_claim_rounds.worker, chosen.clock)),
+            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by coalesce(c.resume_at, c.run_at), c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      coalesce(c.resume_at, c.run_at), c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
 comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
 
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
@@ -50101,6 +51712,8 @@ comment on function _debounce_run_at is 'Private: returns the end of the quiet p
 comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
+
+comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 
 comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
 
@@ -50157,6 +51770,8 @@ comment on function _sweep_retry_states is 'Private: checks up to n rows of retr
 comment on function _fail_attempts is 'Private: locks the jobs of a batch that have a valid lease, records their errors, and ends those that get no further attempt. It returns the ids of the dead and the cancelled jobs.';
 
 comment on function _move_legacy_history is 'Private: moves the unexpired rows of done_job_legacy to done_job, and deletes the others.';
+
+comment on function _run_claim_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -139,7 +139,40 @@ create table throttle (
   tokens bigint[] not null,
   counted_until timestamptz[] not null,
   counted integer[] not null,
+  counted_for interval,
   primary key (queue_id, seq)
+) with (
+  autovacuum_vacuum_scale_factor = 0,
+  autovacuum_vacuum_threshold = 500
+);
+
+create table named_limit (
+  name text collate "C" primary key,
+  amount bigint not null,
+  per interval not null
+);
+
+create table limit_pause (
+  name text collate "C" primary key,
+  until timestamptz not null
+);
+
+create type limit_place as (
+  queue_id bigint,
+  job_id bigint,
+  cost bigint,
+  priority integer,
+  since timestamptz,
+  fits_at timestamptz
+);
+
+create table limit_usage (
+  name text collate "C" not null,
+  seq bigint not null,
+  started_at timestamptz[] not null,
+  costs bigint[] not null,
+  line limit_place[] not null,
+  primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
   autovacuum_vacuum_threshold = 500

@@ -10,6 +10,7 @@ create table throttle (
   tokens bigint[] not null,
   counted_until timestamptz[] not null,
   counted integer[] not null,
+  counted_for interval,
   primary key (queue_id, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -26,3 +27,5 @@ comment on column throttle.counted_until is
   'When each bucket of starts stops counting toward rate_limit. A bucket spans 1% of '
   'rate_interval.';
 comment on column throttle.counted is 'Number of starts in each bucket.';
+comment on column throttle.counted_for is
+  'The rate_interval with which counted_until was computed. Null means the current one.';

@@ -31,6 +31,83 @@ begin
 end
 $$;
 
+create or replace function _admit_candidates(
+  queue_id bigint,
+  limits text[],
+  candidates tid[],
+  n integer,
+  since timestamptz,
+  clock timestamptz,
+  out admitted tid[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  candidate record;
+  priority integer;
+  amounts bigint[];
+  rooms bigint[];
+  spent bigint[] := array_fill(0::bigint, array[cardinality(limits)]);
+  needed bigint[] := spent;
+begin
+  admitted := '{}';
+  for candidate in
+    select u.ctid, j.*
+    from unnest(candidates) u (ctid)
+    cross join lateral (
+      select x.id, x.group_key, _priority_of(x.lane_id) as priority, x.headers -> 'cost' as cost
+      from job x where x.ctid = u.ctid
+      offset 0
+    ) j
+  loop
+    -- The room depends on the position in the line. A paused limit has none.
+    if candidate.priority is distinct from priority then
+      priority := candidate.priority;
+      select array_agg(l.amount),
+        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost end)
+      into amounts, rooms
+      from unnest(limits) u (name)
+      left join lateral _limit_state(u.name, clock) l on true
+      cross join lateral _reserved_for_others(
+        l.line, l.amount, l.span, queue_id, priority, since, clock) r;
+    end if;
+    for i in 1..cardinality(limits) loop
+      -- A job that costs more than the whole amount fits in an empty window.
+      needed[i] := spent[i] + least(_job_cost(candidate.cost, limits[i]), amounts[i]);
+      -- A job that costs nothing fits even if the room is negative.
+      if rooms[i] is null or needed[i] > greatest(rooms[i], spent[i]) then
+        refused_id := candidate.id;
+        return;
+      end if;
+    end loop;
+
+    -- Locking comes last, so that a claim that admits nothing writes nothing.
+    continue when _try_lock_ready(array[candidate.ctid], 1, clock) = '{}';
+    admitted := admitted || candidate.ctid;
+    ids := ids || candidate.id;
+    keys := keys || candidate.group_key;
+    exit when cardinality(admitted) = n;
+    spent := needed;
+    -- A start ends the queue's place, so the room of its further jobs must be read again.
+    if since is not null then
+      since := null;
+      priority := null;
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _admit_candidates is 'Private: locks up to n of the first candidates that fit in a queue''s named limits. `refused_id` is the job at which it stopped because that does not fit, or null.';
+
 create or replace function _advance_heads(queue_id bigint)
 returns boolean
 language plpgsql
@@ -165,6 +242,46 @@ begin
 end
 $$;
 
+create or replace function _append_limit_usage(
+  name text,
+  cost bigint,
+  queue_id bigint,
+  place limit_place,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  with state as materialized (
+    select l.span, l.seq, l.started_at, l.costs, l.line from _limit_state(name, clock) l
+  ), superseded as (
+    delete from limit_usage u
+    where u.name = name collate "C" and u.seq = (select s.seq from state s)
+  )
+  insert into limit_usage (name, seq, started_at, costs, line)
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'), array(
+    select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
+    union all
+    select place where place is not null)
+  from state s
+  cross join lateral (
+    select array_agg(r.at) as started_at, array_agg(r.n) as costs
+    from _recent_starts(s.started_at || case when cost > 0 then array[clock] end, s.costs || cost,
+      s.span, clock) r
+  ) b;
+end
+$$;
+
+comment on function _append_limit_usage is 'Private: replaces the current row of a named limit in limit_usage. It adds `cost` as a start at `clock`. A queue''s place becomes `place`, which is null to leave the line.';
+
 create or replace function _apply_retry_for(target queue, r job_request)
 returns job_request
 language plpgsql
@@ -203,6 +320,31 @@ begin
   end if;
   return r;
 end
+$$;
+
+create or replace function _backlog_hint(queue_id bigint, usual text)
+returns setof text
+language sql
+stable
+as $$
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    when _is_paused(target.id, target.paused)
+    then 'The queue is paused. If the reason for that has ended, call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
+    else coalesce((
+      select format('More workers do not help, because %s. %s', e.detail, case e.reason
+        when 'limit paused' then 'If the reason for that has ended, resume it with pause_limit.'
+        else 'Raise the limit with set_limit, or enqueue fewer jobs.' end)
+      from _explain_named_limits(target.id, null, _now()) e
+      limit 1), usual) end
+  from queue target
+  where target.id = queue_id and target.current
 $$;
 
 create or replace function _backlogged_groups(
@@ -294,7 +436,7 @@ begin
   -- 1. Read the queue.
   loop
     select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
+      coalesce(q.max_running, q.rate_limit) is not null or exists (select from _queue_limits(q.id)),
       exists (
         select from lane l
         where l.id between _first_lane(q.id) and _last_lane(q.id)
@@ -435,6 +577,438 @@ as $$
       offset 0)
 $$;
 
+create or replace function _charge_limits(
+  queue_id bigint,
+  limits text[],
+  job_ids bigint[],
+  refused_id bigint,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  previous limit_place;
+  place limit_place;
+  cost jsonb;
+begin
+  -- 1. Charge. The round has released the suspects that its worker may not hold, and those are
+  -- free. Any start ends the queue's place.
+  if job_ids is not null then
+    perform _append_limit_usage(
+      n.name, sum(_job_cost(j.cost, n.name))::bigint, queue_id, null, clock)
+    from unnest(array(
+      select x.headers -> 'cost' from job x where x.id = any (job_ids) and x.lease_until is not null
+    )) j (cost)
+    cross join unnest(limits) n (name)
+    group by n.name;
+  end if;
+  if refused_id is null then
+    return;
+  end if;
+
+  -- 2. Take or keep a place. It is in all lines, because the job needs all its limits at once.
+  previous := _own_place(queue_id, limits, clock);
+  select queue_id, j.id, previous.cost, _priority_of(j.lane_id), coalesce(previous.since, clock), (
+    select greatest(max(w.paused_until), max(w.fits_at), clock)
+    from _limit_waits(queue_id, limits, refused_id, previous.since, clock) w)
+  into place
+  from job j where j.id = refused_id;
+  -- An idle consumer polls, and usually finds the same job and time.
+  if place is distinct from previous then
+    cost := (select j.headers -> 'cost' from job j where j.id = refused_id);
+    for i in 1..cardinality(limits) loop
+      place.cost := _job_cost(cost, limits[i]);
+      perform _append_limit_usage(limits[i], 0, queue_id, place, clock);
+    end loop;
+  end if;
+end
+$$;
+
+comment on function _charge_limits is 'Private: records the result of a round of a claim in the named limits of its queue. It charges those of `job_ids` that the round has leased, and gives the queue a place in the lines if it has refused a job.';
+
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
+  end if;
+end
+$$;
+
+create or replace function _check_costs(queue_id bigint, headers jsonb[], is_batch boolean)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  invalid record;
+begin
+  select u.ordinal, e.key, e.value, _is_number_between(e.value, 0, _max_cost(), true) as is_cost
+  into invalid
+  from unnest(headers) with ordinality u (headers, ordinal)
+  cross join lateral (select u.headers -> 'cost') c (cost)
+  cross join lateral (
+    select x.key, x.value
+    from jsonb_each(case jsonb_typeof(c.cost) when 'object' then c.cost end) x
+    union all
+    select null, c.cost where jsonb_typeof(c.cost) not in ('object', 'null')
+  ) e
+  where exists (select from _queue_limits(queue_id))
+    and not (_is_number_between(e.value, 0, _max_cost(), whole => true)
+      and exists (select from named_limit l where l.name = e.key offset 0))
+  limit 1;
+  if not found then
+    return;
+  end if;
+  raise exception '%', case when invalid.key is not null and invalid.is_cost then 'no such limit'
+    else 'the header cost is not valid' end
+    using errcode = '22023', datatype = case when is_batch then invalid.ordinal::text else '' end,
+      detail = concat_ws(': ', case when is_batch then 'item ' || invalid.ordinal end,
+        'the cost of limit "' || left(invalid.key, 200) || '"', left(invalid.value::text, 50)),
+      hint = format('The header is an object that maps the names of limits to integers from 0 to '
+        '%s. The view named_limits lists the limits.', _max_cost());
+end
+$$;
+
+comment on function _check_costs is 'Private: validates the header `cost` of new jobs, if their queue has named limits.';
+
+create or replace function _check_queue_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - _queue_option_names() else options end);
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
+    raise exception 'group_order is % but must be "fifo" or "round_robin"',
+      left(options['group_order']::text, 50) using errcode = '22023';
+  end if;
+  if options ? 'group_rate_interval' then
+    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
+  end if;
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
+    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
+  then
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
+      left(options['group_rate_limit']::text, 50) using errcode = '22023';
+  end if;
+  if options['limits'] <> 'null' and options['limits'] @? 'strict $ ? (@.type() != "array"
+    || @.size() > 8 || exists (@[*] ? (@.type() != "string")))'
+  then
+    raise exception 'limits is % but must be an array of up to 8 names',
+      left(options['limits']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_backlog'] <> 'null'
+    and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
+  then
+    raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
+      left(options['max_backlog']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_crashes'] not in ('null', to_jsonb(unlimited())) and not _is_number_between(
+    options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
+  then
+    raise exception 'max_crashes is % but must be an integer from % to 1000000, or unlimited()',
+      left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
+      using errcode = '22023', hint = format(
+        'A healthy job can share %s crashes with the job that causes them.',
+        _crashes_until_isolated());
+  end if;
+end
+$$;
+
+comment on function _choose_candidates is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+create or replace function _choose_within_limits(
+  target queue,
+  limits text[],
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[],
+  out refused_id bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  place constant limit_place := _own_place(target.id, limits, _now());
+  -- This is empty for a queue without groups.
+  cursors constant group_cursor[] := array(select c from _group_cursors(target.id) c);
+  -- While the queue waits, one job is enough to find out whether anything has changed.
+  size integer := case when place.fits_at > _now() then 1 else n end;
+  chosen record;
+  fit record;
+  is_final boolean;
+begin
+  loop
+    chosen := _choose_candidates(
+      target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
+    if cardinality(chosen.free) > 0 then
+      chosen.candidates := _order_candidates(chosen.free, chosen.candidates, true);
+    end if;
+    fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
+
+    if fit.refused_id is null then
+      -- The selection fits. If it was the single job of a waiting queue, more may fit.
+      is_final := size = n or refused_id is not null or fit.ids is null;
+      size := n;
+    else
+      -- The first part of the selection is correct if the jobs have no groups, or form one batch.
+      refused_id := fit.refused_id;
+      is_final := size = 1 or together or cursors = '{}';
+      size := case size when n then greatest(cardinality(fit.admitted), 1) else 1 end;
+    end if;
+    -- Groups that have started no job keep their turn.
+    if not is_final or fit.refused_id is not null and fit.ids is null then
+      perform _move_group_cursor(c.lane_id, c.step + 1, saved.group_key)
+      from _group_cursors(target.id) c
+      join unnest(cursors) saved on saved.lane_id = c.lane_id and saved.group_key <> c.group_key;
+    end if;
+    exit when is_final;
+  end loop;
+
+  select chosen.use_round_robin, '{}'::bigint[], fit.admitted, chosen.clock, chosen.skipped_jobs,
+    chosen.reached_target, chosen.jobs_may_remain, chosen.states, fit.ids, fit.keys
+  into use_round_robin, free, candidates, clock, skipped_jobs, reached_target, jobs_may_remain,
+    states, ids, keys;
+end
+$$;
+
+comment on function _choose_within_limits is 'Private: selects the jobs for one round of a claim from a queue with named limits. `refused_id` is the next job if that does not fit. The rest is as in _choose_candidates.';
+
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint,
+  limits text[] default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  refused_id bigint;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+  is_last_round boolean;
+begin
+  if target.paused then
+    return;
+  end if;
+  -- The inlined test is cheap, and the function raises the error.
+  if not _is_read_committed() then
+    perform _require_read_committed('claiming from a queue with groups or limits');
+  end if;
+  write_limit := _write_limit_for(n, write_limit);
+
+  for round in 1..max_rounds loop
+    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
+    -- continues. Round robin may go on, because it passes a backlog without writing it.
+    is_last_round := round > 1 and _writes_until(write_limit) = 0;
+
+    -- 1. Select candidates and lock their groups.
+    if limits is null then
+      chosen := _choose_candidates(
+        target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+    else
+      chosen := _choose_within_limits(
+        target, limits, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+      refused_id := chosen.refused_id;
+    end if;
+
+    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
+        j.lease_until, j.last_error, j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else c.group_position end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
+    -- have a lower priority, or a later run_at from an unpark or a retry.
+    window earlier_in_group as (
+      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      order by c.group_position, c.id)
+    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
+      c.group_position, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Charge the named limits, and apply the pauses and rates of groups, if the queue has any.
+    if limits is not null then
+      perform _charge_limits(target.id, limits, chosen.ids, refused_id, chosen.clock);
+    end if;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _count_and_hold_groups(
+        target, chosen.states, chosen.keys, chosen.clock, write_limit);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end
+      and refused_id is null;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if (round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
+    then
+      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    exit when is_last_round and not use_round_robin;
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups or limits. `has_side_rows` means that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose locks the caller holds, or null. The other arguments are as in _run_claim.';
+
 create or replace function _claim_must_maintain(queue_id bigint, defers boolean)
 returns boolean
 language sql
@@ -442,6 +1016,100 @@ volatile
 return width_bucket(
     _next_maintenance_at(queue_id) - date_part('epoch', _now()), 0, _maintenance_interval(), 1) <> 1
   and not (defers and _sweep_is_done(queue_id, date_part('epoch', _now())));
+
+create or replace function _claim_under_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean,
+  write_limit bigint
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  limits constant text[] := (select * from _queue_limits(target.id));
+  clock constant timestamptz := _now();
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+
+  -- 1. Apply the queue's own limits. One claim per queue proceeds at a time, and the state is null
+  -- if another holds the limit lock.
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    perform _spend_locks(1);
+    state := _lock_limit_usage(target);
+    n := least(
+      n,
+      target.max_running - cardinality(state.job_ids),
+      target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+    if n < 1 or state.queue_id is null then
+      return;
+    end if;
+  end if;
+
+  -- 2. Lock the named limits. A claim never waits for these locks, so it cannot deadlock.
+  if limits is not null then
+    -- The consumers of an empty queue must not make the claims of other queues fail.
+    if (select d.at <= clock from _first_due_at(target, clock) d (at)) is not true then
+      return;
+    end if;
+    perform _spend_locks(cardinality(limits));
+    for i in 1..cardinality(limits) loop
+      -- test point: named limit lock
+      if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then
+        return;
+      end if;
+    end loop;
+  end if;
+
+  -- 3. Lease the jobs, and count them toward the queue's own limits.
+  if state.queue_id is null then
+    return query select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
+      together, popping, has_side_rows, write_limit, limits);
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit, limits)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted, counted_for)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      state.counted_until || (max(c.observed_at) + target.rate_interval),
+      state.counted || count(*)::integer, target.rate_interval
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+comment on function _claim_under_limits is 'Private: claims as many of n jobs as max_running, rate_limit and the queue''s named limits allow.';
 
 create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
 returns integer
@@ -580,6 +1248,163 @@ end
 $$;
 
 comment on function _end_leases is 'Private: ends the leases of jobs and returns the jobs to their queues. It returns their ids in ascending order. Every retry, release and recovery of an expired lease does so here.';
+
+create or replace function _enqueue_each(target queue, requests job_request[], keys text[])
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  size constant integer := cardinality(requests);
+  parents bigint[];
+  replacing boolean;
+  windowed boolean;
+  wanted_keys text[] := coalesce(keys, array_fill(null::text, array[size]));
+  ids bigint[] := array_fill(null::bigint, array[size]);
+  outcomes text[] := array_fill('existing'::text, array[size]);
+  places integer[];
+  holders bigint[];
+  i integer;
+  external_id text;
+  previous text;
+  holder bigint;
+  request job_request;
+  result record;
+begin
+  select array_agg(distinct r.parent_id) filter (where r.parent_id is not null),
+    bool_or(r.dedup_mode <> 'ignore') is true or _policy_frees_key_on_claim(target.policy),
+    bool_and(r.dedup_for is not null and r.dedup_mode is distinct from 'debounce')
+      filter (where r.dedup_key is not null) is true
+  into parents, replacing, windowed
+  from unnest(requests) r;
+
+  for external_id, i in
+    select (r.options ->> 'external_id') collate "C", r.ordinality::integer
+    from unnest(requests) with ordinality r
+    where r.options ->> 'external_id' is not null
+    order by 1, 2
+  loop
+    ids[i] := _obtain_external_id(target.id, external_id, (requests[i]).depends_on);
+    if ids[i] is not null or external_id = previous then
+      wanted_keys[i] := null;
+    end if;
+    previous := external_id;
+  end loop;
+
+  select array_agg(k.item::integer), array_agg(k.holder) into places, holders
+  from _reserve_keys(target.id, wanted_keys, replacing, windowed) k;
+  if cardinality(parents) > 1 then
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+
+  for i, holder in select * from unnest(places, holders) loop
+    request := requests[i];
+    if holder is not null and not replacing then
+      ids[i] := holder;
+      if request.depends_on is not null then
+        perform _warn_of_failed_dependency(holder);
+      end if;
+      if request.options ->> 'external_id' is not null then
+        perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
+      end if;
+    elsif ids[i] is null then
+      -- Unlike _enqueue_request, enqueue skips the stages that a job does not need.
+      result := enqueue(
+        target.name, request.payload, request.priority, request.delay, request.run_at,
+        request.max_attempts, request.visibility_timeout, request.expires_in, request.retry_backoff,
+        request.retry_factor, request.retry_delay, request.retry_max_delay, request.retry_jitter,
+        request.group_key, request.dedup_key, request.dedup_mode, request.dedup_for,
+        request.dedup_max_wait, request.parent_id, request.depends_on, request.on_dead,
+        request.headers, request.options);
+      ids[i] := result.job_id;
+      outcomes[i] := result.outcome;
+    end if;
+  end loop;
+  return query select generate_series(1, size::bigint), unnest(ids), unnest(outcomes);
+end
+$$;
+
+create or replace function _enqueue_request(
+  queue text,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue := _find_queue(queue);
+  result record;
+begin
+  if request.options <> '{}' then
+    target := _apply_job_options(target, request.options);
+  end if;
+  result := _add_job(target, _complete_request(target, request));
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+comment on function _enqueue_request is 'Private: does what enqueue does, for a request that was accepted earlier.';
+
+create or replace function _enqueue_tick(
+  due schedule,
+  tick timestamptz,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  frequent_attempts constant integer := 5;
+  job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
+  target queue;
+  request job_request;
+begin
+  -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
+  -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
+  if _is_frequent(due, tick) then
+    target := _find_queue(due.queue);
+    if due.max_attempts is null and target.max_attempts > frequent_attempts then
+      due.max_attempts := frequent_attempts;
+    end if;
+    if target.keep_dead >= _longest_duration() then
+      job_options := jsonb_build_object('keep_dead', _keep_unwanted())
+        || coalesce(job_options, '{}');
+    end if;
+  end if;
+  request.payload := due.payload;
+  request.priority := due.priority;
+  request.run_at := tick;
+  request.max_attempts := due.max_attempts;
+  request.visibility_timeout := due.visibility_timeout;
+  request.expires_in := due.expires_in;
+  request.retry_backoff := due.retry_backoff;
+  request.retry_factor := due.retry_factor;
+  request.retry_delay := due.retry_delay;
+  request.retry_max_delay := due.retry_max_delay;
+  request.retry_jitter := due.retry_jitter;
+  request.group_key := due.group_key;
+  request.dedup_key := due.dedup_key;
+  request.headers := _tick_headers(due.headers, due.name, tick);
+  request.options := job_options;
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_request(due.queue, request) e;
+end
+$$;
 
 create or replace function _evaluate_next_in_groups(target queue, groups text[], write_limit bigint)
 returns void
@@ -811,6 +1636,10 @@ as $$
       '(job_id, depth, name)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
+    ('limit_pause_pkey', 'limit_pause', 'primary',
+      '(name)'),
+    ('limit_usage_pkey', 'limit_usage', 'primary',
+      '(name, seq)'),
     ('link_of', 'link', 'unique',
       '(job_id, (-on_id))'),
     ('link_on', 'link', 'plain',
@@ -819,6 +1648,8 @@ as $$
       '(lane_id, seq)'),
     ('moved_jobs_pkey', 'moved_jobs', 'primary',
       '(last_id)'),
+    ('named_limit_pkey', 'named_limit', 'primary',
+      '(name)'),
     ('operator_action_pkey', 'operator_action', 'primary',
       '(key)'),
     ('operator_action_age', 'operator_action', 'plain',
@@ -1202,6 +2033,89 @@ begin
 end
 $$;
 
+create or replace function _explain_limits(target queue, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  state throttle;
+begin
+  select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if not found and target.max_running is not null then
+    select array_agg(j.id), array_agg(j.token) into state.job_ids, state.tokens
+    from _queue_lanes(target.id, clock) l
+    cross join _first_jobs(l.id, l.tail, clock, target.max_running::bigint + 1000) j
+    where j.lease_until is not null;
+  end if;
+
+  return query
+  select 'max running',
+    format('the queue has %s running, and max_running is %s', count(*), target.max_running),
+    min(r.id), null::timestamptz
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j where j.id = r.id and j.token = r.token and j.lease_until > clock offset 0
+  ) running
+  having count(*) >= target.max_running;
+
+  return query
+  select 'rate limit',
+    format('the queue has reached its rate_limit of %s per %s',
+      target.rate_limit, target.rate_interval),
+    null::bigint, r.ends_at
+  from _rate_limited_until(target, state) r (ends_at)
+  where r.ends_at > clock;
+end
+$$;
+
+comment on function _explain_limits is 'Private: returns which of max_running and rate_limit a queue has reached.';
+
+create or replace function _explain_named_limits(queue_id bigint, job_id bigint, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  limits constant text[] := (select * from _queue_limits(queue_id));
+  place limit_place;
+  next_id bigint;
+begin
+  if limits is null then
+    return;
+  end if;
+  place := _own_place(queue_id, limits, clock);
+  next_id := coalesce(place.job_id, job_id);
+  return query
+  select v.reason, format('limit "%s" of %s per %s %s', w.name, w.amount, w.per, v.state),
+    v.blocking_job_id, nullif(v.until, 'infinity')
+  from _limit_waits(queue_id, limits, next_id, place.since, clock) w
+  cross join lateral (
+    values
+      ('limit paused', 'is paused', null, w.paused_until),
+      ('named limit',
+        format('has no room for job %s, which costs %s: %s is used', next_id, w.cost, w.used)
+          || case when w.reserved > 0 then format(', and other queues wait for %s', w.reserved)
+            else '' end,
+        nullif(next_id, job_id), w.fits_at)
+  ) v (reason, state, blocking_job_id, until)
+  where v.until > clock
+  order by v.until desc, w.name;
+end
+$$;
+
+comment on function _explain_named_limits is 'Private: returns the named limits that hold a queue''s jobs.';
+
 create or replace function _explain_next_in_group(
   queue_id bigint,
   key text,
@@ -1403,11 +2317,15 @@ begin
     set counted_until = '{}', counted = '{}'
     from job j
     where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+    delete from limit_usage u
+    where u.name = any ((
+      select l.names from job j, _queue_limits(_queue_of(j.lane_id)) l (names) where j.id = job_id
+    )::text[]);
   end if;
 end
 $$;
 
-comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else of its queue.';
+comment on function _forget_counted_starts is 'Private: forgets the starts that count towards the rate limit of a live job''s group, or else towards the rate limit and named limits of its queue.';
 
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
@@ -1546,6 +2464,23 @@ as $$
       and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
     limit n)
 $$;
+
+create or replace function _group_cursors(queue_id bigint)
+returns setof group_cursor
+language sql
+stable
+as $$
+  select l.id, c.step, c.writer, coalesce(c.group_key, '')
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id) and i.ordered
+  ) l
+  left join lateral (
+    select * from group_cursor x where x.lane_id = l.id order by x.step desc, x.writer desc limit 1
+  ) c on true
+$$;
+
+comment on function _group_cursors is 'Private: returns the current position of round robin in each lane of a queue that has groups. A lane without one has the empty key, which starts a new round.';
 
 create or replace function _group_is_due(
   queue_id bigint,
@@ -1743,6 +2678,48 @@ as $$
   ) g
 $$;
 
+create or replace function _has_evidence_of_claims(
+  target queue,
+  since timestamptz,
+  clock timestamptz,
+  ended_at timestamptz,
+  silent text[]
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+      and ended_at is null
+  ) or exists (
+    select
+    from (
+      select t.counted_until, t.counted_for from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + coalesce(latest.counted_for, target.rate_interval) < any (latest.counted_until)
+  ) or exists (
+    select from _queue_limits(target.id) l (names)
+    where (_own_place(target.id, l.names, clock)).job_id is not null
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > greatest(since - interval '5 minutes', ended_at)
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock and (j.worker = any (silent)) is not true)
+$$;
+
 create or replace function _has_parked_jobs(queue_id bigint, key text)
 returns setof boolean
 language sql
@@ -1795,6 +2772,7 @@ begin
     select from queue q
     where q.name = _has_rate.queue collate "C" and q.current
       and (q.rate_limit is not null
+        or exists (select from _queue_limits(q.id))
         or exists (
           select from queue_option o
           where o.queue_id = q.id and o.name = 'group_rate_limit'
@@ -2227,6 +3205,14 @@ as $$
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
       ('alter_group_limits', 'function', '{admin}', '0014', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('create_limit', 'function', '{admin}', '0014', 'shard'),
+      ('set_limit', 'function', '{admin}', '0014', 'shard'),
+      ('drop_limit', 'function', '{admin}', '0014', 'shard'),
+      ('pause_limit', 'function', '{worker,control,admin}', '0014', 'shard'),
+      ('pause_limits', 'function', '{worker,control,admin}', '0014', 'shard'),
+      ('list_limits', 'function', '{worker,observer,admin}', '0014', 'shard'),
+      ('get_queue_limits', 'function', '{worker,observer,admin}', '0014', 'worker'),
+      ('named_limits', 'view', '{observer,admin}', '0014', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
@@ -2317,6 +3303,16 @@ return _backoff(
   coalesce(jitter, settings.retry_jitter));
 
 comment on function _job_backoff is 'Private: returns the delay after a job''s failed attempt, given its own retry settings. One that is null comes from `settings`, the version of its queue at enqueue.';
+
+create or replace function _job_cost(cost jsonb, name text)
+returns bigint
+language sql
+immutable
+return case when jsonb_typeof(cost -> name) = 'number' and cost -> name >= '0'
+  then least(ceil((cost -> name)::numeric), _max_cost())::bigint
+  else 1 end;
+
+comment on function _job_cost is 'Private: returns what a job with the header `cost` costs of a named limit.';
 
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -2505,6 +3501,37 @@ begin
 end
 $$;
 
+create or replace function _known_options()
+returns table (name text, type text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '{jobs}', false),
+      ('child_results', 'jsonb', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '{jobs}', false),
+      ('dedup_offset', 'interval', '{jobs}', false),
+      ('external_id', 'text', '{jobs}', false),
+      ('group_order', 'text', '{queues}', false),
+      ('group_rate_interval', 'interval', '{queues}', false),
+      ('group_rate_limit', 'integer', '{queues}', false),
+      ('items', 'jsonb', '{batches}', false),
+      ('keep_dead', 'interval', '{jobs}', true),
+      ('keep_done', 'interval', '{jobs}', true),
+      ('last_error', 'text', '{jobs}', false),
+      ('limits', 'text[]', '{queues}', false),
+      ('max_backlog', 'integer', '{queues}', false),
+      ('max_crashes', 'integer', '{queues}', false),
+      ('max_run_time', 'interval', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '{jobs}', false),
+      ('retry_for', 'interval', '{queues,jobs}', true),
+      ('suspended', 'boolean', '{jobs}', false)
+  ) v (name, type, applies_to, in_follow_up)
+$$;
+
 create or replace function _lane_heads(queue_id bigint, clock timestamptz)
 returns table (id bigint, head timestamptz, head_id bigint, tail timestamptz)
 language sql
@@ -2520,6 +3547,199 @@ as $$
 $$;
 
 comment on function _lane_heads is 'Private: returns the lanes of a queue in claim order, each with its watermarks. Each priority has a lane, and the highest comes first.';
+
+create or replace function _last_excess_start(times timestamptz[], counts bigint[], allowed bigint)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select max(b.at)
+  from (
+    select c.at, sum(c.n) over (order by c.at desc) as total from unnest(times, counts) c (at, n)
+  ) b
+  where b.total > allowed
+$$;
+
+comment on function _last_excess_start is 'Private: returns one row with the time of the last bucket that must leave a sliding window until the sum of the others is at most `allowed`. It is null if none must.';
+
+create or replace function _limit_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'info', 'paused limit', format('limit "%s"', l.name),
+    format('the limit of %s per %s is paused without end, and holds queue "%s"%s',
+      l.amount, l.per, l.queues[1],
+      ' and ' || nullif(cardinality(l.queues) - 1, 0) || ' more'),
+    format('If the reason for the pause has ended, run: select %I.pause_limit(%L, ''0'');',
+      current_schema(), l.name)
+  from list_limits() l
+  where l.paused and l.paused_until is null and l.queues <> '{}';
+
+  return query
+  select 'warning', 'oversized job', format('queue "%s"', q.name),
+    format('job %s costs %s, but limit "%s" is %s per %s', o.id, o.cost, o.name, o.amount, o.per),
+    'Such a job runs alone in an empty window, and exceeds the limit. Split its work, correct its '
+      'cost, or raise the limit with set_limit.'
+  from queue q
+  cross join lateral _queue_limits(q.id) u (names)
+  cross join lateral (
+    select j.id, _job_cost(j.headers -> 'cost', n.name) as cost, n.name, n.amount, n.per
+    from (select * from named_limit x where x.name = any (u.names) offset 0) n
+    cross join lateral _queue_lanes(q.id, clock) l
+    cross join lateral _first_jobs(l.id, l.tail, 'infinity', _lane_sample_size()) j
+    where _job_cost(j.headers -> 'cost', n.name) > n.amount
+    limit 1
+  ) o
+  where q.current
+  order by q.name;
+end
+$$;
+
+comment on function _limit_findings is 'Private: returns doctor''s findings about named limits that are paused without end, and jobs that cost more than a whole limit.';
+
+create or replace function _limit_state(name text, clock timestamptz)
+returns table (
+  amount bigint,
+  per interval,
+  span interval,
+  paused_until timestamptz,
+  used bigint,
+  seq bigint,
+  started_at timestamptz[],
+  costs bigint[],
+  line limit_place[]
+)
+language sql
+stable
+as $$
+  select l.amount, l.per, l.span,
+    (select p.until from limit_pause p where p.name = l.name and p.until > clock),
+    (select coalesce(sum(s.n), 0)::bigint
+      from _recent_starts(u.started_at, u.costs, l.span, clock) s),
+    u.seq, u.started_at, u.costs, u.line
+  from (
+    select x.*, x.per + least(x.per / 10, '1 second') as span
+    from named_limit x
+    where x.name = _limit_state.name collate "C"
+    offset 0
+  ) l
+  left join lateral (
+    select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
+  ) u on true
+$$;
+
+comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
+
+create or replace function _limit_waits(
+  queue_id bigint,
+  limits text[],
+  job_id bigint,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  paused_until timestamptz,
+  used bigint,
+  reserved bigint,
+  cost bigint,
+  fits_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject record;
+begin
+  select _priority_of(j.lane_id) as priority, j.headers -> 'cost' as cost into subject
+  from job j where j.id = job_id;
+  return query
+  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, r.cost, c.cost,
+    case when c.cost > 0 and l.used + r.cost > c.allowed then greatest(
+      -- There is room for the job itself,
+      (select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)),
+      -- and either also for the jobs before it in the line, or the line has changed.
+      least(r.until, (
+        select e.at + l.span
+        from _last_excess_start(l.started_at, l.costs, c.allowed - r.cost) e (at)
+        where r.cost <= c.allowed))) end
+  from unnest(limits) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral _reserved_for_others(
+    l.line, l.amount, l.span, queue_id, subject.priority, since, clock) r
+  cross join lateral (
+    select x.cost, greatest(l.amount - x.cost, 0) as allowed
+    from (select case when job_id is null then 0 else _job_cost(subject.cost, n.name) end) x (cost)
+  ) c;
+end
+$$;
+
+comment on function _limit_waits is 'Private: returns how each of a queue''s named limits applies to a job, as the queue''s next one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause. It is null if there is room now.';
+
+create or replace function _limited_until(target queue)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  limits constant text[] := (select * from _queue_limits(target.id));
+  place limit_place;
+  named_until timestamptz;
+  used throttle;
+  lease_ends timestamptz[];
+begin
+  if limits is not null then
+    -- The time in the place is outdated if a limit has changed since the queue's last claim.
+    place := _own_place(target.id, limits, clock);
+    select greatest(max(w.paused_until), max(w.fits_at)) into named_until
+    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+  end if;
+  select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if found then
+    lease_ends := array(
+      select j.lease_until from job j
+      where j.id = any (used.job_ids) and j.lease_until > clock
+      order by 1 desc);
+  elsif target.max_running is not null then
+    lease_ends := array(
+      select unnest(array(
+        select j.lease_until from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= clock and j.lease_until > clock))
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      group by l.id
+      order by 1 desc);
+  end if;
+  return greatest(
+    lease_ends[target.max_running], (select * from _rate_limited_until(target, used)), named_until);
+end
+$$;
+
+comment on function _limited_until is 'Private: returns when rate_limit, max_running and a queue''s named limits next allow a start, if no lease is settled or renewed. It is null or in the past if they allow one now.';
 
 create or replace function _lock_limit_usage(target queue)
 returns throttle
@@ -2599,14 +3819,13 @@ begin
     offset 0
   ) running;
 
-  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
-  into state.counted_until, state.counted
-  from (
-    select c.until, sum(c.n)::integer as n
-    from unnest(state.counted_until, state.counted) c (until, n)
-    where c.until > clock
-    group by c.until
-  ) s;
+  -- The starts count for the current rate_interval, even if they were recorded under another.
+  state.counted_for := coalesce(state.counted_for, target.rate_interval);
+  select coalesce(array_agg(s.at - state.counted_for + target.rate_interval), '{}'),
+    coalesce(array_agg(s.n::integer), '{}'), target.rate_interval
+  into state.counted_until, state.counted, state.counted_for
+  from _recent_starts(
+    state.counted_until, state.counted, target.rate_interval, clock + state.counted_for) s;
   state.queue_id := target.id;
   return state;
 end
@@ -2730,6 +3949,92 @@ return case
 end;
 
 comment on function _maintain_if_due is 'Private: runs the maintenance of a claim''s queue, unless it is not due or another session runs it. It returns null if it has done nothing, and otherwise whether the claim may proceed.';
+
+create or replace function _max_cost()
+returns bigint
+language sql
+immutable
+return 1000000000000000;
+
+comment on function _max_cost is 'Private: returns the highest cost of a job, and the highest amount of a named limit.';
+
+create or replace function _named_limit_lock_key(name text)
+returns bigint
+language sql
+stable
+return hashtextextended(name collate "C", 'limit_usage'::regclass::bigint);
+
+comment on function _named_limit_lock_key is 'Private: returns the key of the advisory lock that serializes the claims under a named limit.';
+
+create or replace function _next_claim(
+  target queue,
+  out outcome text,
+  out run_at timestamptz,
+  out delay_ms numeric
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  deferred boolean;
+  due timestamptz;
+begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
+  if _maintenance_is_unfinished(target.id) and not _maintenance_is_pausing(target.id) then
+    perform _clear_unfinished_maintenance(target.id);
+    outcome := 'again';
+    delay_ms := 1;
+    return;
+  end if;
+
+  if target.paused then
+    run_at := next_run_at(target.name);
+  else
+    -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+    select first_due, exists (
+      select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+    into run_at, deferred
+    from _first_due_at(target, clock) first_due;
+  end if;
+  outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+
+  -- An empty queue has no delay.
+  if run_at is not null or deferred then
+    due := least(run_at, case when deferred then _now() end);
+    if coalesce(target.max_running, target.rate_limit) is not null
+      or exists (select from _queue_limits(target.id))
+    then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+      due := least(greatest(due, _limited_until(target)), _next_due(target));
+    end if;
+    delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+    if run_at <= _now() then
+      outcome := 'blocked';
+      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+    end if;
+  end if;
+
+  if _claim_made_progress(target.id) then
+    perform _clear_progress(target.id);
+    if delay_ms <= 0 then
+      outcome := 'again';
+      run_at := null;
+      delay_ms := 1;
+    end if;
+  elsif delay_ms <= 0 then
+    -- A job can be due although the claim was empty, for example while another transaction locks
+    -- it. Another claim at once would be empty too.
+    delay_ms := 50;
+  end if;
+end
+$$;
 
 create or replace function _next_in_groups(
   target queue,
@@ -2882,10 +4187,12 @@ as $$
 begin
   return query select o.kind, o.name from _early_objects() o;
   return query select 'function', unnest(array[
+    '_admit_candidates(bigint,text[],tid[],integer,timestamp with time zone,timestamp with time zone)',
     '_advice_lock_key(text,bigint)',
     '_advice_observations()',
     '_advice_session_state()',
     '_advice_state()',
+    '_append_limit_usage(text,bigint,bigint,limit_place,timestamp with time zone)',
     '_await_predecessor(bigint,bigint)',
     '_batch_clock(timestamp with time zone)',
     '_begin_claim(text,text,integer,interval,bigint,bigint)',
@@ -2895,11 +4202,15 @@ begin
     '_cancelled_for(bigint[])',
     '_cause_has_returned(bigint)',
     '_cause_kept_until(bigint)',
+    '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
+    '_check_costs(bigint,jsonb[],boolean)',
     '_check_period(text,interval)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
     '_check_stranded_work(queue)',
     '_choose_candidates(queue,integer,bigint,boolean,boolean,integer,bigint,boolean)',
+    '_choose_within_limits(queue,text[],integer,bigint,boolean,boolean,integer,bigint,boolean)',
+    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint,text[])',
     '_claim_must_maintain(bigint,boolean)',
     '_claim_one_queue(text,text,integer,interval,bigint,boolean,bigint,boolean)',
     '_claim_under_limits(text,text,integer,interval,bigint,boolean,boolean,boolean,bigint)',
@@ -2920,15 +4231,18 @@ begin
     '_end_leases(bigint[],interval[],text[],bigint[],boolean)',
     '_ended_by_lease(text)',
     '_ended_transactions()',
+    '_enqueue_request(text,job_request)',
     '_evaluate_dependencies(bigint[],bigint)',
     '_evaluate_next_in_groups(queue,text[],bigint)',
     '_evaluate_next_in_lanes(bigint,integer,bigint)',
     '_expired_lease_hint()',
+    '_explain_named_limits(bigint,bigint,timestamp with time zone)',
     '_exported_schedules(bigint[])',
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
+    '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
     '_has_evidence_of_claims(queue,timestamp with time zone,timestamp with time zone,timestamp with time zone,text[])',
@@ -2957,15 +4271,20 @@ begin
     '_is_refunded(bigint,bigint)',
     '_is_worker_label(text)',
     '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
+    '_job_cost(jsonb,text)',
     '_job_writes()',
     '_jobs_to_import()',
     '_keep_unwanted()',
     '_keep_without_cause(bigint)',
     '_known_options()',
     '_lane_heads(bigint,timestamp with time zone)',
+    '_last_excess_start(timestamp with time zone[],bigint[],bigint)',
     '_last_failed_run(job,timestamp with time zone)',
     '_last_sweep_at()',
     '_latest_failures(bigint,integer)',
+    '_limit_findings()',
+    '_limit_state(text,timestamp with time zone)',
+    '_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)',
     '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -2975,6 +4294,7 @@ begin
     '_maintain_if_due(bigint)',
     '_maintenance_is_pausing(bigint)',
     '_mark_evaluated(bigint,bigint)',
+    '_max_cost()',
     '_max_maintenance_pause()',
     '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
@@ -2982,17 +4302,20 @@ begin
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
+    '_named_limit_lock_key(text)',
     '_new_write_limit()',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
     '_open_write_budget()',
+    '_own_place(bigint,text[],timestamp with time zone)',
     '_park_backlogs(bigint[],integer)',
     '_park_blocked_groups(queue,integer,bigint,boolean)',
     '_parked_groups(queue,integer,timestamp with time zone)',
     '_pass_to_predecessor(loose_end,bigint,boolean)',
     '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
+    '_place_timeout()',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
@@ -3000,11 +4323,15 @@ begin
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
+    '_queue_limits(bigint)',
+    '_queues_of_limits(text[])',
     '_queues_to_export(text[])',
     '_rank_lock_key(timestamp with time zone,integer)',
+    '_rate_limited_until(queue,throttle)',
     '_ready_jobs_go_first(bigint)',
     '_recent_death_findings()',
     '_recent_history(bigint[],timestamp with time zone,integer)',
+    '_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
@@ -3012,7 +4339,9 @@ begin
     '_relation_classes()',
     '_release_advice_lock()',
     '_requeue_late_jobs(bigint,bigint[])',
+    '_require_limits(text[])',
     '_reserve_writes(integer)',
+    '_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -3055,6 +4384,7 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
+    '_valid_places(limit_place[],timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_window_has_ended(bigint,text)',
@@ -3068,22 +4398,55 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
+    'create_limit(text,bigint,interval)',
+    'drop_limit(text)',
     'end_action(text,text)',
+    'get_queue_limits(text[])',
+    'list_limits()',
+    'pause_limit(text,interval)',
+    'pause_limits(text[],interval)',
     'preview_cancel(bigint[])',
     'purge_history(text,integer)',
     'report_outage(bigint[],bigint[])',
     'report_schedules(text,text[],jsonb[],text,boolean,boolean,interval)',
+    'set_limit(text,bigint,interval)',
     'wait_advice()']);
   return query select 'relation', unnest(array[
     'declared_schedule',
     'discarded_job',
     'dormant_schedules',
     'imported_job',
+    'limit_pause',
+    'limit_place',
+    'limit_usage',
+    'named_limit',
+    'named_limits',
     'operator_action',
     'schedule_report',
     'stopped_attempt']);
 end
 $$;
+
+create or replace function _own_place(queue_id bigint, limits text[], clock timestamptz)
+returns limit_place
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select p
+    from _limit_state(limits[1], clock) l
+    cross join lateral _valid_places(l.line, clock) p
+    where p.queue_id = _own_place.queue_id);
+end
+$$;
+
+comment on function _own_place is 'Private: returns the place of a queue in the lines of its named limits, or null.';
 
 create or replace function _park_group_jobs(
   target queue,
@@ -3163,6 +4526,14 @@ $$;
 
 comment on function _pass_wait_deadline is 'Private: moves the deadline of a job''s wait into the past.';
 
+create or replace function _place_timeout()
+returns interval
+language sql
+immutable
+return interval '1 second';
+
+comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
+
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
 returns boolean
 language plpgsql
@@ -3237,6 +4608,43 @@ begin
 end
 $$;
 
+create or replace function _queue_limits(queue_id bigint)
+returns setof text[]
+language sql
+stable
+as $$
+  select array(select jsonb_array_elements_text(o.value))
+  from queue_option o
+  where o.queue_id = _queue_limits.queue_id and o.name = 'limits'
+$$;
+
+comment on function _queue_limits is 'Private: returns one row with the sorted names of a queue''s named limits, or no row if it has none.';
+
+create or replace function _queues_of_limits(names text[])
+returns table (id bigint, name text)
+language sql
+stable
+as $$
+  select q.id, q.name
+  from (
+    select i.queue_id from queue_option i where i.name = 'limits' and i.value ?| names offset 0
+  ) o
+  cross join lateral (select * from queue v where v.id = o.queue_id and v.current offset 0) q
+$$;
+
+comment on function _queues_of_limits is 'Private: returns the queues that use any of the named limits.';
+
+create or replace function _rate_limited_until(target queue, state throttle)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select e.until + coalesce(target.rate_interval - state.counted_for, '0')
+  from _last_excess_start(state.counted_until, state.counted, target.rate_limit - 1) e (until)
+$$;
+
+comment on function _rate_limited_until is 'Private: returns one row with the time from which a queue''s rate_limit allows a start. It is null or in the past if it allows one now.';
+
 create or replace function _ready_in_lane(
   target queue,
   lane bigint,
@@ -3289,6 +4697,24 @@ as $$
     limit n
   ) ready
 $$;
+
+create or replace function _recent_starts(
+  times timestamptz[],
+  counts bigint[],
+  span interval,
+  clock timestamptz
+)
+returns table (at timestamptz, n bigint)
+language sql
+stable
+as $$
+  select max(c.at), sum(c.n)::bigint
+  from unnest(times, counts) c (at, n)
+  where c.at > clock - span
+  group by date_bin(span / 100, c.at, timestamptz '2000-01-01 00:00:00+00')
+$$;
+
+comment on function _recent_starts is 'Private: returns the buckets of a sliding window that still count at `clock`.';
 
 create or replace function _record_crashes(job_ids bigint[])
 returns void
@@ -3687,18 +5113,18 @@ as $$
         'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
         'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
         'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
-        'discarded_job', 'imported_job']),
+        'discarded_job', 'imported_job', 'limit_usage']),
       ('jobs', false, array[
         'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
       ('logged', true, array[
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action']),
+        'operator_action', 'limit_pause']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
-        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor']),
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit']),
       ('unlogged', false, array[
         'import_line', 'import_id'])
   ) v (class, flushed, names)
@@ -3910,6 +5336,59 @@ $$;
 
 comment on function _requeue_late_jobs is 'Private: gives jobs that were committed below their lane''s head a new run_at above it, where claims find them.';
 
+create or replace function _require_limits(names text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  missing text collate "default";
+begin
+  select coalesce('limit "' || left(u.name, 200) || '"', 'the name is null') into missing
+  from unnest(names) u (name)
+  where not exists (select from named_limit l where l.name = u.name collate "C" for key share)
+  limit 1;
+  if found then
+    raise exception 'no such limit'
+      using errcode = '22023', detail = missing, hint = 'Create it with set_limit.';
+  end if;
+end
+$$;
+
+comment on function _require_limits is 'Private: rejects a name that is not a named limit.';
+
+create or replace function _reserved_for_others(
+  line limit_place[],
+  amount bigint,
+  span interval,
+  queue_id bigint,
+  priority integer,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (cost bigint, until timestamptz)
+language sql
+stable
+as $$
+  select least(coalesce(sum(p.cost), 0), amount)::bigint,
+    -- Either the place is not used and ends, or its job starts and later leaves the window.
+    min(least(p.fits_at + _place_timeout(), greatest(p.fits_at, clock) + span))
+  from _valid_places(line, clock) p
+  where p.queue_id <> _reserved_for_others.queue_id
+    and (-p.priority, p.since, p.queue_id) < (
+      -_reserved_for_others.priority, coalesce(_reserved_for_others.since, 'infinity'),
+      _reserved_for_others.queue_id)
+    -- A start now cannot delay a job that a pause or another limit holds for a whole window.
+    and p.fits_at < clock + span
+$$;
+
+comment on function _reserved_for_others is 'Private: returns one row with the part of a named limit that a job must leave for the queues before it in the line, and the time at which that may become less.';
+
 comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is its retry_max_delay in seconds.';
 
 create or replace function _run_claim(
@@ -3949,7 +5428,7 @@ begin
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   elsif target.has_groups or together then
-    return query select * from _run_claim_rounds(queue, worker, target.max_jobs,
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   else
@@ -4012,170 +5491,6 @@ begin
     return query select * from _claim_after_suspects(
       queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
   end if;
-end
-$$;
-
-create or replace function _run_claim_rounds(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  max_bytes bigint,
-  together boolean,
-  popping boolean,
-  has_side_rows boolean,
-  write_limit bigint
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_rounds constant integer := 6;
-  rounds_before_parking constant integer := 3;
-  max_skipped_jobs constant integer := 200;
-  max_parked_per_group constant integer := 1000;
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-  is_last_round boolean;
-begin
-  if target.paused then
-    return;
-  end if;
-  -- The inlined test is cheap, and the function raises the error.
-  if not _is_read_committed() then
-    perform _require_read_committed('claiming from a queue with groups or limits');
-  end if;
-  write_limit := _write_limit_for(n, write_limit);
-
-  for round in 1..max_rounds loop
-    -- At the write limit, one more round scans behind the jobs that were parked, and the next claim
-    -- continues. Round robin may go on, because it passes a backlog without writing it.
-    is_last_round := round > 1 and _writes_until(write_limit) = 0;
-
-    -- 1. Select candidates and lock their groups.
-    chosen := _choose_candidates(
-      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
-
-    -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
-        attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        -- Under max_running, the end of the lease must notify idle consumers.
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _run_claim_rounds.worker,
-        lease_until = least(
-          chosen.clock + coalesce(
-            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
-              _run_claim_rounds.worker, chosen.clock)),
-            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
-            _job_timeout(j, target.version, target.visibility_timeout)),
-          _attempt_deadline(j, run_time, chosen.clock, popping))
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, _group_position(j) as group_position, j.enqueued_at,
-        j.lease_until, j.last_error, j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else c.group_position end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    -- One suspect affects all rows, because the later jobs of its group are released with it.
-    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
-      or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
-    window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
-      order by c.group_position, c.id)
-    order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
-      c.group_position, c.id;
-    get diagnostics taken = row_count;
-
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _count_and_hold_groups(
-        target, chosen.states, chosen.keys, chosen.clock, write_limit);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-
-    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
-    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
-    -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
-    parking_moved_jobs := false;
-    if (round > rounds_before_parking or not chosen.jobs_may_remain
-      or chosen.skipped_jobs > max_skipped_jobs) and _writes_until(write_limit) > 0
-    then
-      parking_moved_jobs := _park_blocked_groups(target, max_parked_per_group, write_limit);
-    end if;
-
-    -- 5. Repeat if another scan may find the missing jobs.
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
-    exit when is_last_round and not use_round_robin;
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and max_bytes is not null;
-    n := n - taken;
-  end loop;
 end
 $$;
 
@@ -4567,11 +5882,19 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
+  limits text[];
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
     -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
     perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
+  end if;
+  if options['limits'] <> 'null' then
+    -- Claims take the locks of the limits in this order.
+    limits := array(
+      select distinct jsonb_array_elements_text(options['limits']) collate "C" order by 1);
+    perform _require_limits(limits);
+    options['limits'] := coalesce(to_jsonb(nullif(limits, '{}')), 'null');
   end if;
   if options['group_rate_limit'] = to_jsonb(unlimited()) then
     options['group_rate_limit'] := 'null';
@@ -5433,6 +6756,27 @@ begin
 end
 $$;
 
+create or replace function _valid_places(line limit_place[], clock timestamptz)
+returns setof limit_place
+language sql
+stable
+as $$
+  select p.*
+  from unnest(line) p
+  where p.fits_at > clock - _place_timeout()
+    and exists (
+      select from job j
+      where j.id = p.job_id and j.run_at <= clock and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      offset 0)
+    and exists (
+      select from queue q
+      where q.id = p.queue_id and q.current and not _is_paused(q.id, q.paused)
+      offset 0)
+$$;
+
+comment on function _valid_places is 'Private: returns the places of a line whose jobs still wait for a claim.';
+
 create or replace function _waiting_in_group(
   queue_id bigint,
   key text,
@@ -5536,6 +6880,110 @@ Example:
   -- t
 $comment$;
 
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
+begin
+  perform _check_caller('alter_queue');
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    linking => dead_letter_queue is not null);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options,
+      coalesce(expires_in, (_reset_queue_settings(before, reset)).expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  elsif options -> 'retry_for' = 'null' or 'retry_for' = any (reset) then
+    reset := reset || '{max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter}'::text[];
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and sets_group_rate then
+    perform _wake_groups(before, null);
+  end if;
+  if options_changed and (options ? 'limits' or 'limits' = any (reset)) then
+    perform _notify_if_idle(before.id);
+  end if;
+  if updated is not distinct from before then
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- Claims record their leases only while the queue has a limit, so the first claim under a new
+    -- one must find them. A locked row is being replaced by an open claim.
+    if coalesce(before.max_running, before.rate_limit) is null
+      or coalesce(updated.max_running, updated.rate_limit) is null
+    then
+      delete from throttle t where t.ctid = any (array(
+        select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    end if;
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _wake_groups(updated, null);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
+end
+$$;
+
 comment on function change_jobs is $comment$
 Applies an action to the next batch of the jobs that match a filter.
 
@@ -5601,6 +7049,129 @@ begin
 end
 $$;
 
+create or replace function create_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('create_limit');
+  if (name collate "C" ~ '^[A-Za-z0-9_.:/-]{1,100}$') is not true then
+    raise exception 'limit name is not valid'
+      using errcode = '22023',
+        detail = coalesce('limit "' || left(name, 200) || '"', 'name is null'),
+        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
+  elsif (amount between 1 and _max_cost()) is not true then
+    raise exception 'amount is out of range'
+      using errcode = '22023',
+        detail = 'amount = ' || coalesce(amount::text, 'null'),
+        hint = format('The range is 1 to %s. To stop all claims, use pause_limit.', _max_cost());
+  end if;
+  perform _check_not_null('per', per), _check_lease('per', per);
+  insert into named_limit (name, amount, per)
+  select name, amount, _fixed_interval(per)
+  -- ON CONFLICT alone would wait for a transaction that changes the limit.
+  where not exists (select from named_limit l where l.name = name collate "C")
+  on conflict do nothing;
+  return found;
+end
+$$;
+
+comment on function create_limit is $comment$
+Creates a named limit, unless it exists.
+
+An existing limit is left unchanged, so every deployment can repeat the call. Returns whether the
+limit was created.
+
+Arguments:
+  name: As in `set_limit`.
+  amount: As in `set_limit`.
+  per: As in `set_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.create_limit('llm/requests', 500, '1 minute');
+  -- t
+$comment$;
+
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    25. With the default delays, a failing job is then retried for more than a day.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. Null means 3 hours.
+    It does not shorten a `retry_delay` that was given for the queue or a job.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. 0 keeps none. Null means 2 days.
+  keep_dead: How long dead jobs are kept. Null means forever. Under that value, a job that has
+    expired is still deleted after 14 days, with the descendants that died with it.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them,
+    except `retry_for`.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  limits: An array of up to 8 names of limits that `set_limit` has created. Each claim of a job is
+    charged to all of them.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
+    left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not
+    to those of an outbox. A crash is an expired lease, or the action `crash` of `settle_and_claim`.
+    `announce_stop` and `report_outage` exempt a lease. Any other end of an attempt, such as at
+    `max_run_time`, or a redrive, resets the count. A healthy job can crash three times beside a
+    faulty one, and twice more for each further one. A queue without a limit has no row for this
+    option in `queue_options`.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+  retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
+    retry settings that the call does not give, and only those are stored. The delays add up to at
+    least this time at the lowest jitter. Unless the given settings prevent it, the first retry
+    comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
+    applies with a warning.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
+
 create or replace function dead_letter_many(
   job_ids bigint[],
   tokens bigint[],
@@ -5622,6 +7193,803 @@ begin
     unnest(_settle_failures(job_ids, tokens, errors, null, is_final => true));
 end
 $$;
+
+create or replace function deliver_outbox(
+  queue text,
+  payloads jsonb[],
+  dedup_for interval default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target constant queue := _find_queue(queue);
+  kept_until timestamptz;
+  messages jsonb[];
+  message jsonb;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('deliver_outbox');
+  end if;
+  perform _check_duration('dedup_for', dedup_for);
+  if dedup_for = '0' then
+    raise exception 'dedup_for must be positive' using errcode = '22023';
+  elsif payloads is null or exists (
+    select from unnest(payloads) m
+    where (length(m ->> 'id') = 36 and m ?& '{payload,headers,options}') is not true)
+  then
+    raise exception 'payloads must come from jobs of enqueue_outbox' using errcode = '22023';
+  end if;
+  kept_until := _now() + _fixed_interval(coalesce(dedup_for, '1 day'));
+  with given as (
+    select distinct on (1) ('pgq.outbox:' || (u.body ->> 'id')) collate "C" as key, u.place
+    from unnest(payloads) with ordinality u (body, place)
+    order by 1, 2
+  ), received as (
+    insert into dedup as d (queue_id, key, job_id, until, sweep_at)
+    select target.id, g.key, _no_job(), kept_until,
+      date_trunc('minute', kept_until) + interval '2 min'
+    from given g
+    order by g.key
+    on conflict do nothing
+    returning d.key
+  )
+  select coalesce(array_agg(u.body order by u.place), '{}') into messages
+  from unnest(payloads) with ordinality u (body, place)
+  where u.place = any (array(select g.place from given g join received r on r.key = g.key));
+  perform _reserve_outbox_keys(target, messages);
+  foreach message in array messages loop
+    perform _enqueue_request(queue, _outbox_request(
+      message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
+  end loop;
+  return cardinality(messages)::bigint;
+end
+$$;
+
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _job_findings();
+  return query select * from _recent_death_findings();
+  return query select * from _death_findings();
+  return query select * from _group_findings();
+  return query select * from _limit_findings();
+  return query select * from _stall_findings();
+  return query select * from _crash_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
+  return query select * from _history_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
+
+  return query select * from _function_findings();
+  return query select * from _installation_findings();
+  return query select * from _privilege_findings();
+  return query select * from _reader_findings();
+  return query select * from _storage_findings();
+  return query select * from _index_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+
+  -- This check is last because it may use the time that remains of statement_timeout.
+  return query select * from _notify_findings();
+end
+$$;
+
+create or replace function drop_limit(name text)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  used_by text;
+begin
+  perform _check_caller('drop_limit');
+  perform _require_read_committed('dropping a limit');
+  -- This waits for a transaction that attaches the limit, so that the test below sees its queue.
+  delete from named_limit l where l.name = name collate "C";
+  if not found then
+    perform _require_limits(array[name]);
+    return;
+  end if;
+  select min(q.name) into used_by from _queues_of_limits(array[name]) q;
+  if used_by is not null then
+    raise exception 'cannot drop a limit that a queue uses'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" uses limit "%s"', used_by, name),
+        hint = 'First change the queue''s option limits with alter_queue.';
+  end if;
+  delete from limit_pause p where p.name = name collate "C";
+  -- A locked row is being replaced by a claim that began while its queue had the limit.
+  delete from limit_usage u where u.ctid = any (array(
+    select x.ctid from limit_usage x where x.name = name collate "C" for update skip locked));
+end
+$$;
+
+comment on function drop_limit is $comment$
+Drops a named limit, with its pause and the starts that it has counted.
+
+It refuses if a queue uses the limit. A queue with named limits then rejects new jobs whose header
+`cost` names it.
+
+Arguments:
+  name: The name of the limit.
+
+Errors: JQ004, 22023, 25001.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.drop_limit('llm/tokens');
+$comment$;
+
+create or replace function enqueue(
+  queue text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  options jsonb default '{}',
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  request job_request := row(
+    payload, coalesce(priority, 0), delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers,
+    nullif(options, '{}'))::job_request;
+  target queue;
+  keys record;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue');
+  end if;
+  -- Check. The inlined tests are cheap, and _check_job raises the specific error.
+  select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
+  if not _is_valid_content(payload, headers, target.max_payload) then
+    -- A missing queue has no max_payload, so it also fails this test.
+    target := _find_queue(queue);
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+  elsif priority <> 0 or delay is not null or run_at is not null then
+    if not _is_valid_position(priority, delay, run_at, _now()) then
+      perform _check_job(target, payload, headers, priority, delay, run_at);
+    end if;
+  end if;
+  if headers ? 'cost' then
+    perform _check_costs(target.id, array[headers], is_batch => false);
+  end if;
+
+  -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  -- parent_id is not listed, because the insert checks the parent when it links the job.
+  if target.policy <> 'standard'
+    or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
+      retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
+      dedup_max_wait, depends_on, on_dead, request.options) > 0
+  then
+    -- Resolve the settings.
+    if request.options is not null then
+      target := _apply_job_options(target, request.options);
+    end if;
+    request := _resolve_request(target, request);
+
+    -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
+    if request.dedup_key is not null or request.options ? 'external_id' then
+      keys := _take_job_keys(target, request);
+      job_id := keys.job_id;
+      if keys.outcome <> 'inserted' then
+        outcome := keys.outcome;
+        return;
+      end if;
+    end if;
+  end if;
+
+  -- Insert the job with its links, and notify idle consumers.
+  job_id := _insert_new_job(target, request, job_id);
+  outcome := 'inserted';
+end
+$$;
+
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired and is not running, has lost the lease of its
+  last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
+* `replace` overwrites that job. Of its steps, waits and signals, only unreceived signals remain.
+  A suspended job stays suspended. Without `delay` or `run_at` the job keeps its run time, but it is
+  due at once if it has failed or gets a new priority.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job is not replaced if it has a lease or children, or if its `dedup_for` window has ended. The new
+job is inserted as its successor: it takes over the key, and waits until its predecessor has ended
+in any way. A descendant of the predecessor does not wait. If the successor ends first, the key
+returns to the predecessor.
+
+If an attempt of a predecessor fails, is released or ends in a wait for a signal or a sleep, the job
+is cancelled with its error. It does not die, cannot be restored, and passes its external ids and
+unreceived signals to the successor, whose own signal of the same name takes precedence. A
+predecessor is also cancelled if its delay would postpone its successor. It is never cancelled if it
+has a parent, unfinished children or a job that names it in `depends_on`.
+
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
+
+To enqueue a job for each row of a query, write `select count(pgq_sql.enqueue(...)) from t`. Without
+`count`, the function runs only for the rows that the driver fetches. Do not write
+`select (pgq_sql.enqueue(...)).*`, which calls it once per result column and adds two jobs.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
+    a `retry_delay` that was given for the job or its queue.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held, also against calls without `dedup_for`. In this window,
+    `replace` returns `existing` once the job has started. Null holds the key for the job's life.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them. For several rounds of children, it must call `wait_for_children` or
+    `rerun_for_children`.
+  depends_on: Up to 1000 live jobs that must finish first. Done jobs that history still has are
+    ignored. A dead letter raises JQ003, like a dead job.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
+  headers: A JSON object of up to `max_payload` bytes. In a queue with named limits, its key `cost`
+    maps the names of limits to integers from 0 to 10^15. A limit that it omits is charged 1.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`, but can take the id of a cancelled job. It is
+    case-sensitive, and Python sends a UUID in lower case with hyphens. It also names the job's dead
+    letter. A job that the call finds by its dedup key gains the id.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
+    queue's retry settings.
+  on_failure: A job that the transaction in which this job dies enqueues, as an object of up to 8192
+    bytes. It has `queue`, and can have `headers`, `priority`, `delay`, the arguments from
+    `max_attempts` to `retry_jitter`, and `options` with the four keys above. Its payload is
+    `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
+    and `error`.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch, a Thursday, plus `dedup_offset`. It cannot be combined with `debounce`, or with
+    months or years in `dedup_for`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;
+
+create or replace function enqueue_many(
+  queue text,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_keys text[] default null,
+  dedup_keys text[] default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  options jsonb default '{}'
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  items jsonb;
+  keys text[];
+  groups text[];
+  shared job_request;
+  holders bigint[];
+  new_items bigint[];
+  ids bigint[];
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_many');
+  end if;
+  target := _find_queue(queue);
+  if target.policy = 'standard' and options = '{}'
+    and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
+    and num_nonnulls(priorities, delays, run_ats, headers, max_attempts, visibility_timeout,
+      expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
+      group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
+      on_dead) = 0
+  then
+    ids := _insert_plain_batch(target, payloads);
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+    return;
+  end if;
+
+  if payloads is null then
+    raise exception 'payloads must not be null'
+      using errcode = '22023',
+        hint = 'array_agg returns null for no rows. array(select ...) returns an empty array.';
+  end if;
+  if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
+    or array_ndims(payloads) <> 1
+    or array_lower(payloads, 1) <> 1
+  then
+    perform _check_arrays(
+      '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+      array[
+        _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+        _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+        _array_bounds(dedup_keys)]);
+    if exists (select from unnest(headers) h where h ? 'cost') then
+      perform _check_costs(target.id, headers, is_batch => true);
+    end if;
+  end if;
+  if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
+  then
+    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    if options <> '{}' then
+      if options -> 'items' is not null then
+        items := nullif(options -> 'items', 'null');
+        options := options - 'items';
+      end if;
+      target := _apply_job_options(target, options);
+      if options ->> 'external_id' is not null then
+        raise exception 'external_id cannot apply to a whole batch'
+          using errcode = '22023', hint = 'Give each job its own in items.';
+      elsif (items is null or dedup_keys is null) and options ?| '{dedup_aligned,dedup_offset}' then
+        perform _check_alignment(options, dedup_mode, dedup_for);
+        items := coalesce(items, to_jsonb(array_fill(null::jsonb, array[cardinality(payloads)])));
+      end if;
+    end if;
+  end if;
+  if num_nonnulls(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, group_keys, depends_on,
+    on_dead) > 0
+  then
+    if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
+      -- _apply_item checks the dedup options after each item has overridden them.
+      perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
+    else
+      perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+        group_keys);
+    end if;
+    perform _check_links(depends_on, on_dead);
+  end if;
+  if cardinality(payloads) = 0 and items is null then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
+      return query
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
+      return;
+    end if;
+
+    -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    perform _warn_of_failed_dependency(h) from unnest(holders) h
+    where depends_on is not null and h is not null;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
+    target := _find_queue(queue);
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+    end if;
+  end if;
+  if cardinality(payloads) > 0 then
+    if options ->> 'retry_for' is not null then
+      shared := _apply_retry_for(target, shared);
+    end if;
+    ids := _insert_new_batch(
+      target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _link_request(ids, shared);
+    end if;
+    if options <> '{}' then
+      perform _set_initial_state(ids, options);
+      perform _store_side_options(ids, options);
+    end if;
+  end if;
+  if new_items is null then
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+  else
+    return query
+    select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
+  end if;
+end
+$$;
+
+create or replace function enqueue_tree(
+  tree jsonb,
+  max_jobs integer default 10000,
+  max_depth integer default 50
+)
+returns table (ordinal bigint, job_id bigint, parent_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  item record;
+  request job_request;
+  target queue;
+  result record;
+  lineage bigint[];
+  new_root_id bigint;
+  queues text[];
+  parents bigint[] := array[]::bigint[];
+  detail text;
+  hint text;
+begin
+  if _is_open_to_public() then
+    perform _check_caller('enqueue_tree');
+  end if;
+  if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
+  end if;
+  ordinal := 0;
+  for item in
+    select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
+  loop
+    continue when item.depth > 0 and lineage[item.depth] is null;
+    -- This block must not write, or each node would use a transaction id.
+    begin
+      perform _check_node(item.node, item.depth, max_depth);
+      request := jsonb_populate_record(null::job_request, item.node);
+      request.payload := coalesce(item.node -> 'payload', '{}');
+      request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+      queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _complete_request(target, request);
+      if request.headers ? 'cost' then
+        perform _check_costs(target.id, array[request.headers], is_batch => false);
+      end if;
+    exception when data_exception then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    end;
+    parent_id := request.parent_id;
+    perform _set_tree_node(item.place);
+    result := _add_job(target, request);
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
+    if item.depth > 0 then
+      parents := parents || lineage[item.depth];
+      -- A replaced job keeps its own parent, so it does not become a child either.
+      if result.outcome <> 'inserted' then
+        perform _use_existing_child(lineage[item.depth], result.job_id, new_root_id);
+      end if;
+    elsif result.outcome = 'inserted' then
+      new_root_id := result.job_id;
+    end if;
+    ordinal := ordinal + 1;
+    job_id := result.job_id;
+    outcome := result.outcome;
+    return next;
+  end loop;
+  perform _set_tree_node(null);
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
+  perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
+end
+$$;
+
+create or replace function explain_job(job_id bigint)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject job;
+  target queue;
+  due timestamptz;
+  wait record;
+  suspected boolean;
+  blocked boolean;
+begin
+  perform _check_not_null('job_id', job_id);
+  select * into subject from job j where j.id = explain_job.job_id;
+  if not found then
+    return query
+    select 'failed dependency',
+      'the job was cancelled because ' || split_part(d.restore_data ->> 'cause', e'\n', 1),
+      _cancelled_by(d.restore_data), null::timestamptz
+    from done_job d
+    where d.id = explain_job.job_id and d.keep_until > clock and d.restore_data ? 'cause';
+    return;
+  elsif subject.lease_until > clock then
+    return;
+  end if;
+  select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
+  due := coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at);
+  if (select * from _is_postponed(target.id, subject.group_key, subject.run_at, subject.id)) then
+    -- Nobody chose this delay. _explain_group reports its cause.
+    due := null;
+  end if;
+  select * into wait from _pending_wait(subject.id, due, clock) where due > clock;
+  suspected := exists (
+    select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
+
+  return query
+  select v.reason, v.detail, null::bigint,
+    case when v.reason = 'paused' then nullif(_pause_end(target.id), 'infinity') end
+  from (
+    values
+      (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
+      (subject.expires_at <= clock, 'expired', 'the job has expired; a sweep will dead-letter it'),
+      (_is_paused(target.id, target.paused), 'paused', format('queue "%s" is paused', target.name)),
+      (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
+          and subject.waits_for is null,
+        'suspended', 'the job is suspended until it is resumed'),
+      (subject.lease_until <= clock, 'lease expired',
+        format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
+  ) v (applies, reason, detail)
+  where v.applies
+  union all
+  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead) l
+  where subject.waits_for is not null
+    or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
+      and not (l.reason = 'children' and _is_in_wait(subject.id))
+  union all
+  (
+    select 'wait',
+      case when w.sleep then format('the job sleeps in "%s"', w.name)
+        else format('"%s" waits for %s "%s"%s', w.name,
+          case when cardinality(w.signals) = 1 then 'the signal' else 'one of the signals' end,
+          array_to_string(w.signals, '", "'),
+          case when w.deadline is null then ' and has no deadline' else ' or its deadline' end)
+      end collate "default",
+      null, w.deadline
+    from _open_waits(subject.id) w
+    where wait.name is not null and not w.abandoned and (w.deadline <= clock) is not true
+      and _first_signal(subject.id, w.signals) is null
+    order by w.deadline, w.name
+    limit 100
+  )
+  union all
+  select
+    case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
+    case
+      when suspected then 'the job is postponed to keep it apart from others whose leases expired'
+      when subject.attempt > 0 then format('the retry of attempt %s is not due', subject.attempt)
+      else 'the job is not due'
+    end,
+    null, due
+  where due > clock and wait.sets_run_time is not true
+  union all
+  select * from _explain_group(target, subject, clock) where subject.group_key is not null
+  union all
+  select * from _explain_limits(target, clock)
+  where coalesce(target.max_running, target.rate_limit) is not null
+  union all
+  select * from _explain_named_limits(target.id, subject.id, clock);
+  blocked := found;
+
+  -- An error can precede a wait that has ended, so it counts only during the backoff.
+  return query
+  select 'unknown task', 'the last worker that claimed the job does not know its task',
+    null::bigint, null::timestamptz
+  where subject.lease_until is null and subject.headers ? 'task' and wait.name is null
+    and (select * from _has_unknown_task(
+      subject.id, subject.token, case when due > clock then subject.last_error end, due, clock));
+
+  return query
+  select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
+    null::bigint, null::timestamptz
+  where target.id is not null and not exists (
+    -- A stalled worker can still run jobs in its other slots. doctor applies the same rule.
+    select from workers w
+    where w.state in ('live', 'stalled') and _serves_queue(w.queues, target.name));
+
+  if blocked then
+    return;
+  elsif subject.run_at = 'infinity' then
+    return query select 'ready', 'the job will rejoin the queue at the next claim or sweep',
+      null::bigint, null::timestamptz;
+  else
+    return query select * from _explain_backlog(subject, clock);
+  end if;
+end
+$$;
+
+comment on function explain_job is $comment$
+Returns the reasons why a job is not running, most important first.
+
+Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
+cancelled has the reason `failed dependency`.
+
+* `queue dropped`, `expired`: the job will not run, and a sweep will end it.
+* `paused`, `suspended`: the queue is paused, or the job must be resumed.
+* `lease expired`: a claim or sweep must recover the job.
+* `children`, `dependency`: a prerequisite is live.
+* `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
+* `unchecked`: the latest 1,000 prerequisites have ended, and a claim must check the rest.
+* `wait`: the job sleeps or awaits a signal. Each of up to 100 open waits has a row.
+* `scheduled`, `backoff`: the first attempt or a retry is not due.
+* `suspect`: a claim postponed the job because its leases keep expiring.
+* `blocked group`: a dead job blocks the group.
+* `group paused`, `group rate limit`: the group is paused or has reached its rate.
+* `group`: other jobs hold the group's slots or get them first.
+* `max running`, `rate limit`: the queue has reached that limit.
+* `limit paused`, `named limit`: a named limit is paused, or has no room for the queue's next job.
+* `unknown task`: the last worker that claimed the job does not know its task.
+* `no live worker`: no worker that calls `report_worker` serves the queue.
+* `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
+
+The function does not see uncommitted claims or row locks. It skips at most 1,000 suspended or
+dependent jobs to find the first job of a group.
+
+`detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
+reason ends. Either can be null.
+
+Arguments:
+  job_id: The id of the job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select reason, detail from pgq_sql.explain_job(job_id => 2) limit 1;
+  -- paused | queue "emails" is paused
+$comment$;
 
 create or replace function fail_step(
   job_id bigint,
@@ -5728,6 +8096,48 @@ begin
   from queue q where q.version = held.settings;
 end
 $$;
+
+create or replace function get_queue_limits(queues text[])
+returns table (queue text, rate_limit integer, group_rate_limit integer, limits text[])
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_queue_list(queues);
+  return query
+  select q.name collate "default", q.rate_limit,
+    (select nullif(o.value::integer, unlimited()) from queue_option o
+      where o.queue_id = q.id and o.name = 'group_rate_limit'),
+    (select * from _queue_limits(q.id))
+  from queue q
+  where q.name = any (queues collate "C") and q.current
+  order by q.name;
+end
+$$;
+
+comment on function get_queue_limits is $comment$
+Returns the `rate_limit`, `group_rate_limit` and named limits of each of the queues that exists.
+
+A worker calls it to check that a queue has the limits that its code declares. A column is null if
+the queue has no such limit.
+
+Arguments:
+  queues: The names of the queues.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.alter_queue('emails', rate_limit => 100);
+  select * from pgq_sql.get_queue_limits('{emails}');
+  -- emails | 100 | null | null
+$comment$;
 
 create or replace function import_jobs(lines text[], options jsonb default '{}')
 returns table (item text, count bigint)
@@ -5884,6 +8294,64 @@ begin
 end
 $$;
 
+create or replace function list_limits()
+returns table (
+  name text,
+  amount bigint,
+  per interval,
+  used bigint,
+  paused boolean,
+  paused_until timestamptz,
+  queues text[],
+  waiting text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  -- One scan of the queues for all limits, since each tenant may have a queue and a limit.
+  queues_by_limit constant jsonb := (
+    select jsonb_object_agg(x.name, x.queues)
+    from (
+      select n.name, jsonb_agg(q.name order by q.name) as queues
+      from queue q, _queue_limits(q.id) l (names), unnest(l.names) n (name)
+      where q.current
+      group by n.name
+    ) x);
+begin
+  return query
+  select n.name collate "default", l.amount, l.per, l.used, l.paused_until is not null,
+    nullif(l.paused_until, 'infinity'),
+    array(select jsonb_array_elements_text(queues_by_limit -> n.name)),
+    array(
+      select (select q.name collate "default" from queue q where q.id = p.queue_id and q.current)
+      from _valid_places(l.line, clock) p
+      order by p.priority desc, p.since, p.queue_id)
+  from named_limit n
+  cross join lateral _limit_state(n.name, clock) l
+  order by n.name;
+end
+$$;
+
+comment on function list_limits is $comment$
+Returns the named limits in order of name, with the columns of the view `named_limits`.
+
+Unlike the view, it is also available to workers, which export these figures as metrics.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select name, amount, used, paused from pgq_sql.list_limits();
+  -- llm/tokens | 90000 | 0 | f
+$comment$;
+
 create or replace function min_client_version()
 returns text
 language plpgsql
@@ -5904,6 +8372,102 @@ That is the package of the previous release, which keeps running during a rollou
 Example:
   select pgq_sql.min_client_version();
   -- 0.13.0
+$comment$;
+
+create or replace function pause_limit(name text, duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limit');
+  end if;
+  return pause_limits(array[name], duration);
+end
+$$;
+
+comment on function pause_limit is $comment$
+Pauses a named limit, so that claims return no job of the queues that use it, or resumes it.
+
+The call never shortens a pause, except that a `duration` of zero resumes. Do not pass a provider's
+`Retry-After` of zero, which would end the pause of another consumer. Running jobs and `enqueue` are
+not affected.
+
+Returns false if the limit was already paused for at least as long, or if it had no pause to end.
+
+Arguments:
+  name: The name of the limit.
+  duration: How long the pause lasts, 0 to 9007199254740 ms. Null means until it is resumed.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.pause_limit('llm/requests', '20 seconds');
+  -- t
+$comment$;
+
+create or replace function pause_limits(names text[], duration interval default null)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  pause_end constant timestamptz := _checked_pause_end(null, duration, clock);
+begin
+  if _is_open_to_public() then
+    perform _check_caller('pause_limits');
+  end if;
+  perform _check_not_null('names', names), _require_limits(names);
+  if pause_end > clock then
+    insert into limit_pause as p (name, until)
+    select distinct u.name collate "C", pause_end from unnest(names) u (name) order by 1
+    on conflict (name) do update set until = excluded.until where p.until < excluded.until;
+    return found;
+  end if;
+
+  delete from limit_pause p
+  where p.name = any (array(
+    select x.name from limit_pause x
+    where x.name = any (names collate "C") and x.until > clock
+    order by x.name
+    for update));
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(q.id) from _queues_of_limits(names) q;
+  return true;
+end
+$$;
+
+comment on function pause_limits is $comment$
+Pauses or resumes several named limits, as `pause_limit` does for one.
+
+Use it instead of several calls in one transaction, which could deadlock with another transaction.
+Returns whether any limit changed.
+
+Arguments:
+  names: The names of the limits.
+  duration: As in `pause_limit`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/requests', 500, '1 minute');
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  select pgq_sql.pause_limits('{llm/requests,llm/tokens}', '20 seconds');
+  -- t
 $comment$;
 
 create or replace function release_many(
@@ -6168,6 +8732,66 @@ begin
 end
 $$;
 
+create or replace function set_limit(name text, amount bigint, per interval)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_caller('set_limit');
+  if create_limit(name, amount, per) then
+    return true;
+  end if;
+  update named_limit l
+  set amount = amount, per = _fixed_interval(per)
+  where l.name = name collate "C" and (l.amount, l.per) <> (amount, _fixed_interval(per));
+  if not found then
+    return false;
+  end if;
+  -- Idle consumers sleep until the time that the old values allowed.
+  perform _notify_if_idle(q.id) from _queues_of_limits(array[name]) q;
+  return true;
+end
+$$;
+
+comment on function set_limit is $comment$
+Creates or changes a named limit, which is a rate that queues can share.
+
+The option `limits` of `create_queue` attaches it to a queue. Each claim of a job is then charged
+the job's cost, which is 1 unless the header `cost` of `enqueue` gives another. The costs that are
+claimed within any window add up to at most `amount`. The window is 10% longer than `per`, by at
+most one second, because a job reaches the provider a varying time after its claim.
+
+A claim stops at the first job that does not fit in all the limits of its queue. The queue then
+waits in line: other queues leave room for that job, unless theirs has a higher priority, or the
+same priority and has waited longer. The queue loses its place when it starts a job, or if no
+consumer claims within a second of the time at which the job fits. A job that costs more than
+`amount` runs alone in an empty window.
+
+A claim that finds a due job locks the limits of its queue until the transaction ends, and other
+claims under these limits return no jobs meanwhile. Commit each claim at once.
+
+A change keeps the starts that the limit has counted. Returns whether anything changed.
+
+Arguments:
+  name: The name of the limit, 1 to 100 bytes: ASCII letters, digits and `_ - . : /`.
+  amount: The maximum sum of the costs in a window, 1 to 10^15.
+  per: The interval, at least 1 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_limit('llm/tokens', 90000, '1 minute');
+  -- t
+$comment$;
+
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -6428,6 +9052,15 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+comment on table limit_pause is 'Pauses of named limits. Written by pause_limits.';
+
+comment on table limit_usage is
+  'Usage of named limits. A claim appends a row and deletes the previous one.';
+
+comment on table named_limit is 'Named limits. Written by create_limit, set_limit and drop_limit.';
+
+comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -6462,11 +9095,76 @@ comment on column follow_up.sweep_at is 'When _sweep_side_rows next checks the r
 
 comment on column job_retention.sweep_at is 'When _sweep_side_rows next checks the row.';
 
+comment on column limit_pause.name is 'Name of the limit.';
+
+comment on column limit_pause.until is 'End of the pause, or infinity.';
+
+comment on column limit_place.cost is 'Cost of the job for this limit.';
+
+comment on column limit_place.fits_at is
+  'The earliest time at which the job can fit in all limits of its queue.';
+
+comment on column limit_place.job_id is 'The job at which claims from the queue stop.';
+
+comment on column limit_place.priority is 'Priority of the job, which orders the line.';
+
+comment on column limit_place.queue_id is 'Id of the queue.';
+
+comment on column limit_place.since is
+  'When the queue took the place, which orders the places of one priority.';
+
+comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
+
+comment on column limit_usage.line is 'Places of the queues that wait, in no particular order.';
+
+comment on column limit_usage.name is 'Name of the limit.';
+
+comment on column limit_usage.seq is 'The highest value of a limit marks its current row.';
+
+comment on column limit_usage.started_at is
+  'Time of the last start in each bucket. A bucket spans 1% of the window.';
+
+comment on column named_limit.amount is 'Maximum sum of the costs that are claimed in a window.';
+
+comment on column named_limit.name is 'Name of the limit.';
+
+comment on column named_limit.per is 'The declared interval. The window is slightly longer.';
+
+create or replace view named_limits as
+select l.name, l.amount, l.per, l.used, l.paused, l.paused_until, l.queues, l.waiting
+from list_limits() l;
+
+comment on column named_limits.amount is 'Maximum sum of the costs that are claimed in any window.';
+
+comment on column named_limits.name is 'Name of the limit.';
+
+comment on column named_limits.paused is 'Whether the limit is paused now.';
+
+comment on column named_limits.paused_until is
+  'End of the pause. Null if the limit is not paused or the pause has no end.';
+
+comment on column named_limits.per is
+  'The declared interval. The window is 10% longer, by at most one second.';
+
+comment on column named_limits.queues is 'The queues that use the limit.';
+
+comment on column named_limits.used is 'Sum of the costs that were claimed in the current window.';
+
+comment on column named_limits.waiting is
+  'The queues whose next job does not fit in one of their limits, first in line first.';
+
+comment on view named_limits is 'The named limits, with their use and pause.';
+
 comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
+comment on column throttle.counted_for is
+  'The rate_interval with which counted_until was computed. Null means the current one.';
+
 comment on column given_retry_limit.version is null;
+
+comment on function _call_enqueue is null;
 
 comment on function _count_sweep_lock is null;
 
@@ -6510,6 +9208,8 @@ comment on function _record_maintenance_failure is null;
 
 comment on function _requeue_swept_jobs is null;
 
+comment on function _run_claim_rounds is null;
+
 comment on function _schedule_retries is null;
 
 comment on function _set_import_lines_read is null;
@@ -6539,6 +9239,8 @@ comment on sequence starts_known_from is null;
 comment on table done_job_legacy is null;
 
 comment on table given_retry_limit is null;
+
+drop function _call_enqueue;
 
 drop function _count_sweep_lock;
 
@@ -6581,6 +9283,8 @@ drop function _record_group_limit_sweep;
 drop function _record_maintenance_failure;
 
 drop function _requeue_swept_jobs;
+
+drop function _run_claim_rounds;
 
 drop function _schedule_retries;
 

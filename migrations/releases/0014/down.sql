@@ -4,7 +4,8 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
-    {job_retention, comment}, {retry_state, comment}, {step_failure, comment}}');
+    {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
+    {throttle, comment}}');
 end $$;
 
 -- These stay empty, because the upgrade to 0013 has converted the rows that depended on them.
@@ -37,4 +38,25 @@ begin
   end loop;
 end $$;
 
+-- Release 0013 has no named limits, and could not import a queue with their option.
+do $$
+declare
+  queues text;
+begin
+  with removed as (
+    delete from queue_option o where o.name = 'limits' and not _is_subscriber() returning o.queue_id
+  )
+  select string_agg(q.name, '", "' order by q.name) into queues
+  from removed r join queue q on q.id = r.queue_id and q.current;
+  if queues is not null then
+    perform set_config('pgq_install.warnings', array_append(
+      current_setting('pgq_install.warnings')::text[],
+      format('release 0013 has no named limits, so these queues have lost theirs: "%s". Give them '
+        'a rate_limit, or pause them', queues))::text, true);
+  end if;
+end $$;
+
 -- At the next downgrade.
+drop table if exists named_limit, limit_pause, limit_usage;
+drop type if exists limit_place;
+alter table throttle drop column if exists counted_for;

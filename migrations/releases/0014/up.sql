@@ -5,7 +5,73 @@ begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_jobs, view}, {done_job_legacy, access exclusive},
     {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
-    {job_retention, comment}, {retry_state, comment}, {step_failure, comment}}');
+    {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
+    {throttle, access exclusive}}');
+end $$;
+
+-- A downgrade keeps the new type, tables and column, for the calls that it interrupts.
+do $$
+begin
+  if to_regtype('limit_place') is null then
+    create type limit_place as (
+      queue_id bigint,
+      job_id bigint,
+      cost bigint,
+      priority integer,
+      since timestamptz,
+      fits_at timestamptz
+    );
+  end if;
+end $$;
+
+create table if not exists named_limit (
+  name text collate "C" primary key,
+  amount bigint not null,
+  per interval not null
+);
+
+create table if not exists limit_pause (
+  name text collate "C" primary key,
+  until timestamptz not null
+);
+
+create table if not exists limit_usage (
+  name text collate "C" not null,
+  seq bigint not null,
+  started_at timestamptz[] not null,
+  costs bigint[] not null,
+  line limit_place[] not null,
+  primary key (name, seq)
+) with (
+  autovacuum_vacuum_scale_factor = 0,
+  autovacuum_vacuum_threshold = 500
+);
+
+alter table throttle add column if not exists counted_for interval;
+
+update throttle t
+set counted_for = q.rate_interval
+from queue q
+where q.id = t.queue_id and q.current and t.counted_for is null and not _is_subscriber();
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('grant select on %s to %s', t.added,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      values ('named_limit', 'queue'::regclass), ('limit_pause', 'queue'),
+        ('limit_usage', 'throttle')
+    ) t (added, model)
+    join pg_class c on c.oid = t.model
+    cross join lateral aclexplode(c.relacl) x
+    where x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
 end $$;
 
 -- After the definitions.

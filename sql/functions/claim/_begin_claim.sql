@@ -37,7 +37,7 @@ begin
   -- 1. Read the queue.
   loop
     select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null,
+      coalesce(q.max_running, q.rate_limit) is not null or exists (select from _queue_limits(q.id)),
       exists (
         select from lane l
         where l.id between _first_lane(q.id) and _last_lane(q.id)

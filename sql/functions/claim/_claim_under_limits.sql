@@ -1,8 +1,10 @@
--- _claim_under_limits: claims as many of n jobs as max_running and rate_limit allow.
+-- _claim_under_limits: claims as many of n jobs as max_running, rate_limit and the queue's named
+-- limits allow.
 --
--- Locks:  as _lock_limit_usage and _run_claim_rounds.
--- Raises: as _run_claim_rounds.
--- Notes:  The arguments are those of _run_claim_rounds.
+-- Locks:  as _lock_limit_usage; tries _named_limit_lock_key for each named limit, held until the
+--         transaction ends; as _claim_in_rounds.
+-- Raises: as _claim_in_rounds.
+-- Notes:  The arguments are those of _claim_in_rounds.
 create or replace function _claim_under_limits(
   queue text,
   worker text,
@@ -26,6 +28,8 @@ as $$
 declare
   reserved_locks constant integer := 400;
   target constant queue := _find_queue(queue);
+  limits constant text[] := (select * from _queue_limits(target.id));
+  clock constant timestamptz := _now();
   state throttle;
 begin
   if target.paused then
@@ -38,29 +42,51 @@ begin
       return;
     end if;
   end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
-  if n < 1 or state.queue_id is null then
+
+  -- 1. Apply the queue's own limits. One claim per queue proceeds at a time, and the state is null
+  -- if another holds the limit lock.
+  if coalesce(target.max_running, target.rate_limit) is not null then
+    perform _spend_locks(1);
+    state := _lock_limit_usage(target);
+    n := least(
+      n,
+      target.max_running - cardinality(state.job_ids),
+      target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+    if n < 1 or state.queue_id is null then
+      return;
+    end if;
+  end if;
+
+  -- 2. Lock the named limits. A claim never waits for these locks, so it cannot deadlock.
+  if limits is not null then
+    -- The consumers of an empty queue must not make the claims of other queues fail.
+    if (select d.at <= clock from _first_due_at(target, clock) d (at)) is not true then
+      return;
+    end if;
+    perform _spend_locks(cardinality(limits));
+    for i in 1..cardinality(limits) loop
+      -- test point: named limit lock
+      if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then
+        return;
+      end if;
+    end loop;
+  end if;
+
+  -- 3. Lease the jobs, and count them toward the queue's own limits.
+  if state.queue_id is null then
+    return query select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
+      together, popping, has_side_rows, write_limit, limits);
     return;
   end if;
   return query
   with claimed as materialized (
-    select * from _run_claim_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
-      popping, has_side_rows, write_limit)
+    select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+      popping, has_side_rows, write_limit, limits)
   ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted, counted_for)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
-      -- count for one interval from the end of that hundredth.
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
+      state.counted_until || (max(c.observed_at) + target.rate_interval),
+      state.counted || count(*)::integer, target.rate_interval
     from claimed c
     having count(*) > 0
   ), superseded as (

@@ -22,6 +22,7 @@ begin
     select from queue q
     where q.name = _has_rate.queue collate "C" and q.current
       and (q.rate_limit is not null
+        or exists (select from _queue_limits(q.id))
         or exists (
           select from queue_option o
           where o.queue_id = q.id and o.name = 'group_rate_limit'

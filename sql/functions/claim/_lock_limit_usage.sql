@@ -83,14 +83,13 @@ begin
     offset 0
   ) running;
 
-  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
-  into state.counted_until, state.counted
-  from (
-    select c.until, sum(c.n)::integer as n
-    from unnest(state.counted_until, state.counted) c (until, n)
-    where c.until > clock
-    group by c.until
-  ) s;
+  -- The starts count for the current rate_interval, even if they were recorded under another.
+  state.counted_for := coalesce(state.counted_for, target.rate_interval);
+  select coalesce(array_agg(s.at - state.counted_for + target.rate_interval), '{}'),
+    coalesce(array_agg(s.n::integer), '{}'), target.rate_interval
+  into state.counted_until, state.counted, state.counted_for
+  from _recent_starts(
+    state.counted_until, state.counted, target.rate_interval, clock + state.counted_for) s;
   state.queue_id := target.id;
   return state;
 end

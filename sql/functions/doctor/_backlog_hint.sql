@@ -16,7 +16,12 @@ as $$
       and exists (select from _explain_limits(target, _now()))
     then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
       'the limit with alter_queue, or enqueue fewer jobs.'
-    else usual end
+    else coalesce((
+      select format('More workers do not help, because %s. %s', e.detail, case e.reason
+        when 'limit paused' then 'If the reason for that has ended, resume it with pause_limit.'
+        else 'Raise the limit with set_limit, or enqueue fewer jobs.' end)
+      from _explain_named_limits(target.id, null, _now()) e
+      limit 1), usual) end
   from queue target
   where target.id = queue_id and target.current
 $$;

@@ -4,8 +4,8 @@
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         a recent start that the limit has counted is therefore evidence too. Other watermarks
---         are not, because each sweep adds one.
+--         a recent start that the limit has counted is therefore evidence too, and so is a place in
+--         the line of a named limit. Other watermarks are not, because each sweep adds one.
 --         A sweep advances the watermark past the last claims of a worker that has ended, however
 --         long ago they were. `ended_at` is when the last such worker ended, or null, and `silent`
 --         has the labels of those that did not stop cleanly.
@@ -30,11 +30,14 @@ as $$
   ) or exists (
     select
     from (
-      select t.counted_until from throttle t where t.queue_id = target.id
+      select t.counted_until, t.counted_for from throttle t where t.queue_id = target.id
       order by t.seq desc limit 1
     ) latest
     where target.rate_limit is not null
-      and since + target.rate_interval < any (latest.counted_until)
+      and since + coalesce(latest.counted_for, target.rate_interval) < any (latest.counted_until)
+  ) or exists (
+    select from _queue_limits(target.id) l (names)
+    where (_own_place(target.id, l.names, clock)).job_id is not null
   ) or exists (
     select
     from lane l

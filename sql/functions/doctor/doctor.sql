@@ -22,6 +22,7 @@ begin
   return query select * from _recent_death_findings();
   return query select * from _death_findings();
   return query select * from _group_findings();
+  return query select * from _limit_findings();
   return query select * from _stall_findings();
   return query select * from _crash_findings();
   return query select * from _worker_findings();

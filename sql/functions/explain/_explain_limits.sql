@@ -1,4 +1,4 @@
--- _explain_limits: returns the limits that a queue has reached.
+-- _explain_limits: returns which of max_running and rate_limit a queue has reached.
 --
 -- Notes:  Follows _lock_limit_usage. Between setting a limit and the next successful claim there is
 --         no throttle row, and the leases are sought among the first jobs of each lane.
@@ -37,12 +37,8 @@ begin
   select 'rate limit',
     format('the queue has reached its rate_limit of %s per %s',
       target.rate_limit, target.rate_interval),
-    null::bigint, max(s.ends_at)
-  from (
-    select c.ends_at, sum(c.n) over (order by c.ends_at desc) as starts
-    from unnest(state.counted_until, state.counted) c (ends_at, n)
-  ) s
-  where s.starts >= target.rate_limit
-  having max(s.ends_at) > clock;
+    null::bigint, r.ends_at
+  from _rate_limited_until(target, state) r (ends_at)
+  where r.ends_at > clock;
 end
 $$;

@@ -96,7 +96,9 @@ begin
   select * from _explain_group(target, subject, clock) where subject.group_key is not null
   union all
   select * from _explain_limits(target, clock)
-  where coalesce(target.max_running, target.rate_limit) is not null;
+  where coalesce(target.max_running, target.rate_limit) is not null
+  union all
+  select * from _explain_named_limits(target.id, subject.id, clock);
   blocked := found;
 
   -- An error can precede a wait that has ended, so it counts only during the backoff.
@@ -145,6 +147,7 @@ cancelled has the reason `failed dependency`.
 * `group paused`, `group rate limit`: the group is paused or has reached its rate.
 * `group`: other jobs hold the group's slots or get them first.
 * `max running`, `rate limit`: the queue has reached that limit.
+* `limit paused`, `named limit`: a named limit is paused, or has no room for the queue's next job.
 * `unknown task`: the last worker that claimed the job does not know its task.
 * `no live worker`: no worker that calls `report_worker` serves the queue.
 * `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.

@@ -1,7 +1,7 @@
 -- _forget_counted_starts: forgets the starts that count towards the rate limit of a live job's
--- group, or else of its queue.
+-- group, or else towards the rate limit and named limits of its queue.
 --
--- Locks:  those rows of group_throttle or throttle.
+-- Locks:  those rows of group_throttle, or of throttle and limit_usage.
 -- Notes:  Only the test helpers of the Python package call this.
 create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
 returns void
@@ -24,6 +24,10 @@ begin
     set counted_until = '{}', counted = '{}'
     from job j
     where j.id = job_id and t.queue_id = _queue_of(j.lane_id);
+    delete from limit_usage u
+    where u.name = any ((
+      select l.names from job j, _queue_limits(_queue_of(j.lane_id)) l (names) where j.id = job_id
+    )::text[]);
   end if;
 end
 $$;

@@ -1,5 +1,5 @@
--- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
--- settled or renewed. The result is null or in the past if they allow one now.
+-- _limited_until: returns when rate_limit, max_running and a queue's named limits next allow a
+-- start, if no lease is settled or renewed. It is null or in the past if they allow one now.
 --
 -- Locks:  none, so that it never makes a concurrent claim return empty.
 -- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
@@ -16,9 +16,18 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  limits constant text[] := (select * from _queue_limits(target.id));
+  place limit_place;
+  named_until timestamptz;
   used throttle;
   lease_ends timestamptz[];
 begin
+  if limits is not null then
+    -- The time in the place is outdated if a limit has changed since the queue's last claim.
+    place := _own_place(target.id, limits, clock);
+    select greatest(max(w.paused_until), max(w.fits_at)) into named_until
+    from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+  end if;
   select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if found then
     lease_ends := array(
@@ -35,12 +44,7 @@ begin
       group by l.id
       order by 1 desc);
   end if;
-  return greatest(lease_ends[target.max_running], (
-    select max(b.until)
-    from (
-      select c.until, sum(c.n) over (order by c.until desc) as starts
-      from unnest(used.counted_until, used.counted) c (until, n)
-    ) b
-    where b.starts >= target.rate_limit));
+  return greatest(
+    lease_ends[target.max_running], (select * from _rate_limited_until(target, used)), named_until);
 end
 $$;

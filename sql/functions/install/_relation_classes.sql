@@ -23,18 +23,18 @@ as $$
         'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
         'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
         'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
-        'discarded_job', 'imported_job']),
+        'discarded_job', 'imported_job', 'limit_usage']),
       ('jobs', false, array[
         'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
       ('logged', true, array[
         'schedule', 'schedule_declaration', 'schedule_owner', 'moved_jobs', 'schedule_option',
         'queue_minute', 'worker_report', 'group_sweep', 'group_setting', 'pruned_pause',
         'death_count', 'task_minute', 'queue_pause', 'declared_schedule', 'schedule_report',
-        'operator_action']),
+        'operator_action', 'limit_pause']),
       ('logged', false, array[
         'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane',
         'remote_subscription', 'subscription', 'access_grant', 'routine', 'alembic_version',
-        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor']),
+        'job_id_seq', 'epoch', 'timeline', 'last_sweep', 'sweep_cursor', 'named_limit']),
       ('unlogged', false, array[
         'import_line', 'import_id'])
   ) v (class, flushed, names)

@@ -22,8 +22,6 @@ begin
     from _role_capabilities() r
     join _capabilities() c on c.capability = r.capability
     join pg_proc p on p.proname = c.name
-      -- Claims, sweeps and run_schedule call enqueue for the ticks of schedules.
-      or p.proname = 'enqueue' and c.name = 'sweep'
     where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
   then
     raise exception 'permission denied for function %', called

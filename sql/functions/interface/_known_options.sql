@@ -24,6 +24,7 @@ as $$
       ('keep_dead', 'interval', '{jobs}', true),
       ('keep_done', 'interval', '{jobs}', true),
       ('last_error', 'text', '{jobs}', false),
+      ('limits', 'text[]', '{queues}', false),
       ('max_backlog', 'integer', '{queues}', false),
       ('max_crashes', 'integer', '{queues}', false),
       ('max_run_time', 'interval', '{queues,jobs}', true),

@@ -70,7 +70,7 @@ begin
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
     elsif ids[i] is null then
-      -- _call_enqueue would add about 5% to each job.
+      -- Unlike _enqueue_request, enqueue skips the stages that a job does not need.
       result := enqueue(
         target.name, request.payload, request.priority, request.delay, request.run_at,
         request.max_attempts, request.visibility_timeout, request.expires_in, request.retry_backoff,

@@ -53,7 +53,7 @@ begin
   where u.place = any (array(select g.place from given g join received r on r.key = g.key));
   perform _reserve_outbox_keys(target, messages);
   foreach message in array messages loop
-    perform _call_enqueue(queue, _outbox_request(
+    perform _enqueue_request(queue, _outbox_request(
       message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;

@@ -58,6 +58,9 @@ begin
       perform _check_job(target, payload, headers, priority, delay, run_at);
     end if;
   end if;
+  if headers ? 'cost' then
+    perform _check_costs(target.id, array[headers], is_batch => false);
+  end if;
 
   -- A plain job has no settings and no keys. A queue's policy gives every job a key.
   -- parent_id is not listed, because the insert checks the parent when it links the job.
@@ -155,7 +158,8 @@ Arguments:
     ignored. A dead letter raises JQ003, like a dead job.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `cancel`, but `run` for children that are added once the job was claimed.
-  headers: A JSON object of up to `max_payload` bytes.
+  headers: A JSON object of up to `max_payload` bytes. In a queue with named limits, its key `cost`
+    maps the names of limits to integers from 0 to 10^15. A limit that it omits is charged 1.
   options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
 
 Options:

@@ -75,6 +75,9 @@ begin
         _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
         _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
         _array_bounds(dedup_keys)]);
+    if exists (select from unnest(headers) h where h ? 'cost') then
+      perform _check_costs(target.id, headers, is_batch => true);
+    end if;
   end if;
   if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0

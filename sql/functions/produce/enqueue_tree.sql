@@ -52,6 +52,9 @@ begin
         target := _apply_job_options(target, request.options);
       end if;
       request := _complete_request(target, request);
+      if request.headers ? 'cost' then
+        perform _check_costs(target.id, array[request.headers], is_batch => false);
+      end if;
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm

@@ -27,6 +27,12 @@ begin
       'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
+  if options['limits'] <> 'null' and options['limits'] @? 'strict $ ? (@.type() != "array"
+    || @.size() > 8 || exists (@[*] ? (@.type() != "string")))'
+  then
+    raise exception 'limits is % but must be an array of up to 8 names',
+      left(options['limits']::text, 50) using errcode = '22023';
+  end if;
   if options['max_backlog'] <> 'null'
     and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
   then

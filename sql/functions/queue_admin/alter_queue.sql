@@ -72,6 +72,9 @@ begin
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
+  if options_changed and (options ? 'limits' or 'limits' = any (reset)) then
+    perform _notify_if_idle(before.id);
+  end if;
   if updated is not distinct from before then
     return options_changed;
   end if;
@@ -82,9 +85,14 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
-    delete from throttle t where t.ctid = any (array(
-      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Claims record their leases only while the queue has a limit, so the first claim under a new
+    -- one must find them. A locked row is being replaced by an open claim.
+    if coalesce(before.max_running, before.rate_limit) is null
+      or coalesce(updated.max_running, updated.rate_limit) is null
+    then
+      delete from throttle t where t.ctid = any (array(
+        select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    end if;
     -- Idle consumers sleep until the time that the old limits allowed.
     if coalesce(before.max_running, before.rate_limit) is not null then
       perform _notify_if_idle(updated.id);

@@ -128,6 +128,8 @@ Options:
   group_rate_limit: The maximum number of attempts of one group that start in any
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  limits: An array of up to 8 names of limits that `set_limit` has created. Each claim of a job is
+    charged to all of them.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_crashes: A job is dead when it has crashed this many times in a row, even if it has attempts
     left. 4 to 1000000 or `unlimited()`. The default is 6. It also applies to existing jobs, but not

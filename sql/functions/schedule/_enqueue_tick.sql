@@ -1,7 +1,7 @@
 -- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
 --
--- Locks:  as enqueue.
--- Raises: as enqueue.
+-- Locks:  as _enqueue_request.
+-- Raises: as _enqueue_request.
 -- Notes:  The tick is passed as run_at because the job may be enqueued slightly early.
 create or replace function _enqueue_tick(
   due schedule,
@@ -21,6 +21,7 @@ declare
   frequent_attempts constant integer := 5;
   job_options jsonb := (select o.options from schedule_option o where o.schedule = due.name);
   target queue;
+  request job_request;
 begin
   -- Under long retries, the failing jobs of a frequent schedule would accumulate, or delay its next
   -- run if overlap is `skip`. Its dead jobs would accumulate if they were kept forever.
@@ -34,14 +35,21 @@ begin
         || coalesce(job_options, '{}');
     end if;
   end if;
-  select e.job_id, e.outcome into job_id, outcome
-  from enqueue(
-    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-    retry_jitter => due.retry_jitter, group_key => due.group_key,
-    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
-    options => job_options) e;
+  request.payload := due.payload;
+  request.priority := due.priority;
+  request.run_at := tick;
+  request.max_attempts := due.max_attempts;
+  request.visibility_timeout := due.visibility_timeout;
+  request.expires_in := due.expires_in;
+  request.retry_backoff := due.retry_backoff;
+  request.retry_factor := due.retry_factor;
+  request.retry_delay := due.retry_delay;
+  request.retry_max_delay := due.retry_max_delay;
+  request.retry_jitter := due.retry_jitter;
+  request.group_key := due.group_key;
+  request.dedup_key := due.dedup_key;
+  request.headers := _tick_headers(due.headers, due.name, tick);
+  request.options := job_options;
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_request(due.queue, request) e;
 end
 $$;

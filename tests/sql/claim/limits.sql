@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(32);
+select plan(38);
 
 create function pg_temp.take(queue text, n integer default 100)
 returns bigint
@@ -94,6 +94,22 @@ select is(count(*), 1::bigint, 'old usage rows are deleted') from throttle where
 select drop_queue('b', force => true);
 select is(count(*), 0::bigint, 'drop_queue deletes the usage rows')
 from throttle where queue_id = :b_id;
+
+-- A change of the limits keeps the starts that the rate has counted.
+select create_queue('k', rate_limit => 3, rate_interval => '1 h', visibility_timeout => '1 day');
+select pg_temp.fill('k', 20), pg_temp.take('k');
+select alter_queue('k', max_running => 50);
+select is(pg_temp.take('k'), 0::bigint, 'after max_running is set');
+select alter_queue('k', reset => '{max_running}');
+select is(pg_temp.take('k'), 0::bigint, 'after max_running is reset');
+select alter_queue('k', rate_limit => 4);
+select is(pg_temp.take('k'), 1::bigint, 'after rate_limit is raised');
+select alter_queue('k', rate_interval => '2 h');
+select is(claim_delay_ms('k', 10000000), 7200000, 'they count for a longer interval');
+select set_config('test.ahead', '7325 s', true);
+select is(pg_temp.take('k'), 0::bigint, 'until its end');
+select alter_queue('k', rate_interval => '1 s');
+select is(pg_temp.take('k'), 4::bigint, 'they do not outlast a shorter interval');
 
 -- Jobs with an expiry in a limited queue.
 select create_queue('e', max_running => 5);

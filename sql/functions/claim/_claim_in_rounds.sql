@@ -1,12 +1,13 @@
--- _run_claim_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
--- queue may have dependencies or a max_run_time. The other arguments are as in _run_claim.
+-- _claim_in_rounds: claims up to n jobs from a queue with groups or limits. `has_side_rows` means
+-- that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose
+-- locks the caller holds, or null. The other arguments are as in _run_claim.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _count_and_hold_groups,
---         _park_blocked_groups and _release_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_candidates, _choose_within_limits,
+--         _charge_limits, _count_and_hold_groups, _park_blocked_groups and _release_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
 --         rounds.
-create or replace function _run_claim_rounds(
+create or replace function _claim_in_rounds(
   queue text,
   worker text,
   n integer,
@@ -15,7 +16,8 @@ create or replace function _run_claim_rounds(
   together boolean,
   popping boolean,
   has_side_rows boolean,
-  write_limit bigint
+  write_limit bigint,
+  limits text[] default null
 )
 returns setof claimed_job
 language plpgsql
@@ -34,6 +36,7 @@ declare
   target constant queue := _find_queue(queue);
   run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
+  refused_id bigint;
   taken integer;
   too_few_jobs boolean;
   parking_moved_jobs boolean;
@@ -56,8 +59,14 @@ begin
     is_last_round := round > 1 and _writes_until(write_limit) = 0;
 
     -- 1. Select candidates and lock their groups.
-    chosen := _choose_candidates(
-      target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+    if limits is null then
+      chosen := _choose_candidates(
+        target, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+    else
+      chosen := _choose_within_limits(
+        target, limits, n, max_bytes, has_side_rows, together, round, write_limit, use_round_robin);
+      refused_id := chosen.refused_id;
+    end if;
 
     -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
@@ -70,12 +79,12 @@ begin
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _run_claim_rounds.worker,
+        worker = _claim_in_rounds.worker,
         lease_until = least(
           chosen.clock + coalesce(
-            (select _note_custom_lease(_run_claim_rounds.visibility_timeout, target.id,
-              _run_claim_rounds.worker, chosen.clock)),
-            _start_custom_lease(_run_claim_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
             _job_timeout(j, target.version, target.visibility_timeout)),
           _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
@@ -106,7 +115,7 @@ begin
         j.lease_until, j.last_error, j.parent_id, j.children
     )
     select
-      c.id, c.token, _run_claim_rounds.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -119,7 +128,7 @@ begin
     -- One suspect affects all rows, because the later jobs of its group are released with it.
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _run_claim_rounds.worker))::bigint[])
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
     -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
     -- have a lower priority, or a later run_at from an unpark or a retry.
     window earlier_in_group as (
@@ -129,7 +138,10 @@ begin
       c.group_position, c.id;
     get diagnostics taken = row_count;
 
-    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    -- 3. Charge the named limits, and apply the pauses and rates of groups, if the queue has any.
+    if limits is not null then
+      perform _charge_limits(target.id, limits, chosen.ids, refused_id, chosen.clock);
+    end if;
     if chosen.states is not null then
       if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
         -- No other claim can have leased a candidate of a locked group.
@@ -151,7 +163,8 @@ begin
     -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
     -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
     -- one job is enough: a concurrent claim may have taken others that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end
+      and refused_id is null;
     exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
     if (round > rounds_before_parking or not chosen.jobs_may_remain

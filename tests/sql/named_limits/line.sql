@@ -1,0 +1,93 @@
+-- The line of the queues that wait for a named limit.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir ../support/frozen_clock.sql
+\ir ../support/helpers.sql
+\ir ../support/costs.sql
+select plan(27);
+
+select set_limit('tokens', 100, '10 s');
+select pg_temp.limited('big'), pg_temp.limited('small'), pg_temp.limited('urgent');
+create function pg_temp.line() returns text[] language sql as $$
+  select waiting from named_limits where name = 'tokens'
+$$;
+
+select pg_temp.put('small', '10 11 12 13 14 15 16 17 18 19');
+select is(pg_temp.take('small', 3), '10 11 12', 'cheap jobs start');
+select pg_temp.after(1), pg_temp.put('big', '80 81');
+select is(pg_temp.take('big'), '', 'an expensive job does not fit');
+select pg_temp.after(2);
+select is(pg_temp.take('small'), '', 'other queues leave room for it');
+select is(pg_temp.line(), '{big,small}', 'the queue that has waited longest is first');
+select pg_temp.after(11);
+select is(pg_temp.take('small'), '13', 'a later queue uses only the remaining room');
+select is(pg_temp.take('big'), '80', 'the expensive job starts when the window allows');
+select pg_temp.after(11.5), pg_temp.take('small');
+select pg_temp.after(22);
+select is(pg_temp.take('big'), '81', 'the queues take turns');
+select is(pg_temp.take('small'), '14', 'so neither starves');
+
+-- A start sends a queue to the end of the line.
+select pg_temp.after(23), pg_temp.put('big', '99 98'), pg_temp.take('big');
+select pg_temp.after(33);
+select is(pg_temp.take('big'), '', 'a queue waits for an earlier one');
+select is(pg_temp.take('small'), '15', 'which starts one job, and is then last');
+select is(pg_temp.line(), '{big,small}', 'the line has changed');
+
+-- Priority comes before waiting time.
+select pg_temp.after(34), pg_temp.put('urgent', '50 60', priority => 1);
+select is(pg_temp.take('urgent'), '50', 'a higher priority leaves no room for a lower one');
+select is(pg_temp.line(), '{urgent,big,small}', 'and is first in line');
+select pg_temp.put('big', '5', priority => 2);
+select is(pg_temp.take('big'), '5', 'an urgent job passes the waiting job of its own queue');
+select purge_queue('urgent'), purge_queue('big'), purge_queue('small');
+
+-- A place holds other queues only while its job can be claimed.
+create function pg_temp.wait_at(seconds numeric) returns void language sql as $$
+  select purge_queue('big'), purge_queue('small');
+  select pg_temp.after(seconds), pg_temp.put('small', '10 20'), pg_temp.take('small', 1);
+  select pg_temp.put('big', '95'), pg_temp.take('big'), pg_temp.after(seconds + 1);
+$$;
+select pg_temp.wait_at(100);
+select is(pg_temp.take('small'), '', 'the place holds');
+select cancel(pg_temp.id('95'));
+select is(pg_temp.take('small'), '20', 'a cancelled job holds no place');
+select pg_temp.wait_at(200), suspend(pg_temp.id('95'));
+select is(pg_temp.take('small'), '20', 'nor does a suspended job');
+select pg_temp.wait_at(300), pause_queue('big');
+select is(pg_temp.take('small'), '20', 'nor does a paused queue');
+select resume_queue('big');
+select pg_temp.wait_at(400), pg_temp.take('small');
+select is(claim_delay_ms('small', 60000), 11000, 'a later queue sleeps until the place ends');
+select pg_temp.after(411.9);
+select is(pg_temp.take('small'), '', 'the consumer has a second to use its place');
+select pg_temp.after(412);
+select is(pg_temp.take('small'), '20', 'a queue without a consumer then loses it');
+
+-- A job that another limit holds reserves room only for the window in which it can start.
+select pg_temp.after(500), purge_queue('big'), set_limit('daily', 1, '100 s');
+select alter_queue('big', options => '{"limits": ["daily", "tokens"]}');
+select pg_temp.put('big', '1 100');
+select is(pg_temp.take('big'), '1', 'a second limit is used up');
+select pg_temp.put('small', '30');
+select is(pg_temp.take('small'), '30', 'other queues use the shared limit meanwhile');
+select pg_temp.after(595), pg_temp.put('small', '31');
+select is(pg_temp.take('small'), '', 'until a start would delay the waiting job');
+select pg_temp.after(601);
+select is(pg_temp.take('big'), '100', 'which then gets both its limits');
+
+-- A short window is not left idle while places end.
+select pg_temp.after(700), purge_queue('small'), set_limit('fast', 1, '100 ms');
+select pg_temp.limited('a', '{fast}'), pg_temp.limited('b', '{fast}');
+select pg_temp.put('a', '1 2'), pg_temp.put('b', '3 4');
+select pg_temp.take('a'), pg_temp.after(700.01), pg_temp.take('b');
+select is(claim_delay_ms('b'), 210, 'the second queue sleeps for the start of the first');
+
+-- Polling writes nothing.
+select max(seq) as seq from limit_usage where name = 'fast' \gset
+select pg_temp.after(700.02), pg_temp.take('a'), pg_temp.take('b');
+select is(max(seq), :seq::bigint, 'an unchanged place is not written again')
+from limit_usage where name = 'fast';
+
+select * from finish();
+rollback;
