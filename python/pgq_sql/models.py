@@ -519,6 +519,24 @@ class GroupSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class LimitInfo:
+    """A row of the view `named_limits`."""
+
+    name: str
+    amount: int
+    per: timedelta
+    used: int
+    """The sum of the costs that were claimed in the current window."""
+    paused: bool
+    paused_until: datetime | None
+    """None if the limit is not paused or the pause has no end."""
+    queues: list[str]
+    """The queues that use the limit."""
+    waiting: list[str]
+    """The queues that wait in the limit's line, in its order."""
+
+
+@dataclass(frozen=True, slots=True)
 class JobState:
     """A snapshot of a live, dead or done job. Fields that do not apply to its state are None."""
 

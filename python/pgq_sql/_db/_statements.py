@@ -165,6 +165,12 @@ def _text(name: str, value: object) -> str:
     return str.__str__(value)
 
 
+def _texts(name: str, values: object) -> list[str]:
+    if not isinstance(values, Sequence) or isinstance(values, str | bytes):
+        raise _type_error(name, "a sequence", values)
+    return [_text(f"each element of {name}", value) for value in values]
+
+
 def _key(name: str, value: object) -> str:
     if isinstance(value, UUID):
         return str(value)
@@ -259,5 +265,6 @@ ADAPTERS: dict[str, Adapter] = {
     "name": _text,
     "numrange": _range,
     "text": _text,
+    "text[]": _texts,
     "timestamptz": aware,
 }

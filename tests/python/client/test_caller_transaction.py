@@ -277,6 +277,12 @@ def call_every_method(call, role, forever):
     record("pause_group", "q", SPECIAL)
     record("group_settings", "q")
     record("resume_group", "q", SPECIAL)
+    record("create_limit", "api", 5, SECOND)
+    record("set_limit", "api", 10**15, SECOND)
+    record("pause_limit", ["api"])
+    record("limits")
+    record("resume_limit", "api")
+    record("drop_limit", "api")
     (job,) = record("claim_group", "q", "me", 5)
     record("ack_and_keep", job.job_id, job.token, 0 * SECOND, PAYLOAD)
     leaf = {"payload": PAYLOAD, "delay": timedelta(microseconds=1)}

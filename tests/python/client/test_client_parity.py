@@ -15,6 +15,9 @@ CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shar
 CLIENT_ONLY |= {"group_settings", "list_schedules"}
 # Only the dashboard calls these functions.
 SQL_ONLY = {"begin_action", "end_action"}
+# `limits` calls `list_limits`, and the others `pause_limits`. Only workers call `get_queue_limits`.
+CLIENT_ONLY |= {"limits", "pause_limit", "resume_limit"}
+SQL_ONLY |= {"list_limits", "pause_limit", "pause_limits", "get_queue_limits"}
 
 
 def hints_of(name):
@@ -60,7 +63,8 @@ def test_every_method_accepts_conn():
 def test_option_types_have_the_arguments_of_enqueue():
     hints = hints_of("enqueue")
     expected = {name: hints[name] for name in set(methods()["enqueue"]) - {"payload", "conn"}}
-    assert get_type_hints(EnqueueOptions) == get_type_hints(JobOptions) == expected
+    assert get_type_hints(EnqueueOptions) == expected
+    assert get_type_hints(JobOptions) | {"cost": None} == expected | {"cost": None}
     assert get_type_hints(Tree).keys() - expected.keys() == {"payload", "children"}
 
 

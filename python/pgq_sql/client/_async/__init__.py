@@ -6,6 +6,7 @@ from .failures import InspectingFailures
 from .filtering import Filtering
 from .groups import ControllingGroups
 from .inspect import Inspecting
+from .limits import ControllingLimits
 from .monitor import Monitoring
 from .outbox import Forwarding
 from .produce import Producing
@@ -25,6 +26,7 @@ class Methods(
     Stepping,
     Controlling,
     ControllingGroups,
+    ControllingLimits,
     Transferring,
     Filtering,
     Inspecting,

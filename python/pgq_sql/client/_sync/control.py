@@ -61,6 +61,7 @@ class Controlling(BaseClient):
         notify: bool | None = None,
         max_payload: int | None = None,
         max_backlog: int | None = None,
+        limits: Sequence[str] | None = None,
         options: Mapping[str, object] | None = None,
         conn: Joinable | None = None,
     ) -> bool:
@@ -119,6 +120,8 @@ class Controlling(BaseClient):
             notify: Whether idle consumers are notified of new jobs. The default is True.
             max_payload: The maximum size of a payload as JSON text, in bytes. The default is 1 MiB.
             max_backlog: The number of ready jobs above which `doctor` reports the queue.
+            limits: The names of up to 8 existing named limits. Each claim is charged to all of
+                them. The default is none.
             options: Further keys for the `options` of the SQL function.
             conn: Your connection or session, in whose transaction the call runs. Without it, the
                 call commits at once.
@@ -157,6 +160,7 @@ class Controlling(BaseClient):
         notify: bool | None = None,
         max_payload: int | None = None,
         max_backlog: int | None = None,
+        limits: Sequence[str] | None = None,
         reset: Sequence[str] | None = None,
         options: Mapping[str, object] | None = None,
         conn: Joinable | None = None,
