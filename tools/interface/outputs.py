@@ -94,6 +94,12 @@ groups list new
 groups largest groups
 groups remove-limits new k
 groups resume new k
+limits set l 5 --per 1s
+limits pause l --duration 1h
+limits
+limits list
+limits resume l
+limits drop l
 schedules add s new --cron @yearly
 schedules
 schedules list

@@ -21,7 +21,7 @@ from ._input.options import OptionGroup
 from ._output.messages import FAILED, STRAY_DSN, fail
 from ._output.tables import Table
 from ._output.values import print_json
-from ._queue_names import completions, suggesting_queue
+from ._queue_names import Lookup, completions, limit_names, queue_names, suggesting_queue
 from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
 
 _Argument = type(typer.Argument())
@@ -51,6 +51,8 @@ _NAMES_OF_QUEUES = (
     "dead_letter_queue",
 )
 """The parameters for which a shell completes queue names."""
+_NAMES_OF_LIMITS = ("limit_name", "limit_names", "limits")
+"""The parameters for which a shell completes the names of named limits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,8 +157,9 @@ def command(
         @wraps(function)
         def run(context: typer.Context, **values: Any) -> None:
             values.pop(QUEUE_OPTION, None)  # `Command` has moved its value to the argument
-            if any(has_password(str(values.get(name))) for name in _NAMES_OF_QUEUES):
-                # No queue can have this name, and the error for a missing queue would quote it.
+            names = (values.get(name) for name in (*_NAMES_OF_QUEUES, *_NAMES_OF_LIMITS))
+            if any(has_password(str(name)) for name in names):
+                # No queue or limit can have this name, and the error would quote it.
                 fail(STRAY_DSN, FAILED)
             common = _take_common_options(context, values)
             _combine_groups(groups, values)
@@ -246,21 +249,31 @@ def _connection_options(context: typer.Context) -> dict[str, str]:
 
 
 def _add_queue_conventions(parameters: list[Parameter]) -> None:
-    """Add `--queue` if an argument is a queue, and let a shell complete all queue names."""
+    """Add `--queue` if an argument is a queue, and let a shell complete queues and limits."""
     declared = {one.name: get_args(one.annotation)[1] for one in parameters[1:]}
     if any(isinstance(declared.get(name), _Argument) for name in QUEUE_ARGUMENTS):
         parameters.append(_optional(QUEUE_OPTION, Annotated[list[str] | None, _QUEUE]))
         declared[QUEUE_OPTION] = _QUEUE
     for name in declared.keys() & _NAMES_OF_QUEUES:
         declared[name].autocompletion = _complete_queue
+    for name in declared.keys() & _NAMES_OF_LIMITS:
+        declared[name].autocompletion = _complete_limit
     for one in declared.values():
         if "queue" in declared and isinstance(one, _Argument) and one.metavar == "ID":
             one.autocompletion = _complete_queue_in_place_of_ids
 
 
-def _complete_queue(context: typer.Context, incomplete: str) -> list[str]:
+def _complete(lookup: Lookup, context: typer.Context, prefix: str) -> list[str]:
     options = context.params | _connection_options(context)
-    return completions(options.get("dsn") or "", options.get("schema") or SCHEMA, incomplete)
+    return completions(lookup, options.get("dsn") or "", options.get("schema") or SCHEMA, prefix)
+
+
+def _complete_queue(context: typer.Context, incomplete: str) -> list[str]:
+    return _complete(queue_names, context, incomplete)
+
+
+def _complete_limit(context: typer.Context, incomplete: str) -> list[str]:
+    return _complete(limit_names, context, incomplete)
 
 
 def _complete_queue_in_place_of_ids(context: typer.Context, incomplete: str) -> list[str]:

@@ -16,7 +16,7 @@ PANELS = {
         --dedup-offset --external-id""",
     "Trees and dependencies": "--parent-id --depends-on --on-dead",
     "Initial state": "--suspended --attempt --last-error --child-results",
-    "Queue limits": """--policy --max-running --rate-limit --rate-interval --max-payload
+    "Queue limits": """--policy --max-running --rate-limit --rate-interval --limits --max-payload
         --max-backlog""",
     "Groups": "--group-limit --group-rate-limit --group-rate-interval --group-order --dead-group",
     "Child processes": "--processes --max-jobs-per-process --max-memory-per-process",

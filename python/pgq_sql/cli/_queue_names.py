@@ -1,6 +1,6 @@
-"""Looks up queue names, to complete them in a shell and to correct a mistyped one."""
+"""Looks up the names of queues and limits, to complete them and to correct a mistyped queue."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from threading import Thread
 
@@ -15,6 +15,8 @@ from ..errors import PgqError, QueueNotFound
 COMPLETION_TIMEOUT, SUGGESTION_TIMEOUT = 1.0, 10.0
 """The number of seconds after which the names are no longer worth waiting for."""
 
+Lookup = Callable[[Client], list[str]]
+
 
 def queue_names(client: Client) -> list[str]:
     """Return the names of all queues in order."""
@@ -23,13 +25,20 @@ def queue_names(client: Client) -> list[str]:
     )
 
 
-def _available_names(target: Target | None, schema: str, timeout: float) -> list[str]:
+def limit_names(client: Client) -> list[str]:
+    """Return the names of all named limits."""
+    return [one.name for one in client.limits()]
+
+
+def _available_names(
+    lookup: Lookup, target: Target | None, schema: str, timeout: float
+) -> list[str]:
     """Return the names, or none if the database is slow, unreachable or does not show them."""
     names: list[str] = []
 
     def read() -> None:
         with suppress(PgqError, psycopg.Error, ValueError), Client(target, schema=schema) as client:
-            names.extend(queue_names(client))
+            names.extend(lookup(client))
 
     # A thread bounds the host lookup, the connection and the query together.
     thread = Thread(target=read, daemon=True)
@@ -38,9 +47,9 @@ def _available_names(target: Target | None, schema: str, timeout: float) -> list
     return names.copy()
 
 
-def completions(dsn: str, schema: str, prefix: str) -> list[str]:
+def completions(lookup: Lookup, dsn: str, schema: str, prefix: str) -> list[str]:
     """Return the names that start with a prefix."""
-    names = _available_names(dsn, schema, COMPLETION_TIMEOUT)
+    names = _available_names(lookup, dsn, schema, COMPLETION_TIMEOUT)
     return [name for name in names if name.startswith(prefix)]
 
 
@@ -50,7 +59,7 @@ def suggesting_queue(target: Target | None, schema: str) -> Iterator[None]:
     try:
         yield
     except QueueNotFound as error:
-        names = _available_names(target, schema, SUGGESTION_TIMEOUT)
+        names = _available_names(queue_names, target, schema, SUGGESTION_TIMEOUT)
         if suggestion := suggest_queue(error._queue, names):
             error._suggestion = suggestion
             error.add_note(suggestion)

@@ -4,6 +4,7 @@ import json
 import socket
 import subprocess
 import sys
+from datetime import timedelta
 from unittest.mock import Mock
 
 import pytest
@@ -142,6 +143,9 @@ def test_completion(database, client, monkeypatch):
     for line in ("redrive 2", "redrive 7 ma", "redrive mail ma", "cancel -q mail ma", "job ma"):
         assert complete(database, line) == []
     assert complete(database, "enqueue -q mail ma") == []
+    client.set_limit("maps/calls", 1, timedelta(seconds=1))
+    for start in ("limits set", "limits pause a", "limits drop", "alter q --limits"):
+        assert complete(database, f"{start} ma") == ["maps/calls"]
     assert complete(database, "--schema other stats v") == []
     for dsn in (UNREACHABLE, "not a connection string"):
         assert complete(dsn, "stats ma") == []

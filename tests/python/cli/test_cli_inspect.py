@@ -178,7 +178,7 @@ def test_dead(database, client):
 
 
 READ_ONLY_COMMANDS = (
-    *("queues", "stats", "jobs", "dead", "doctor"),
+    *("queues", "stats", "jobs", "dead", "doctor", "limits"),
     *("job 1", "stats mails", "dead mails", "top", "top --once"),
 )
 
