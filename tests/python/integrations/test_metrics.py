@@ -130,6 +130,26 @@ class TestQueues:
             assert samples[f"pgq_substate_jobs{{queue=q,substate={name}}}"] == getattr(counts, name)
         assert sum(value for name, value in samples.items() if name.startswith("pgq_jobs{")) == 6
 
+    @pytest.mark.parametrize("capability", ["worker", "observer"])
+    def test_named_limits(self, client, as_role, capability):
+        client.set_limit("llm/tokens", 1000, HOUR)
+        client.set_limit("idle", 5, HOUR)
+        client.alter_queue("q", limits=["llm/tokens"])
+        client.enqueue("q", headers={"cost": {"llm/tokens": 300}})
+        client.claim("q", "me")
+        client.pause_limit("idle")
+        info = as_role(capability).info
+        with Client(make_conninfo(info.dsn, password=info.password)) as own:
+            samples = scraped(registry(QueueMetrics(own)))
+        assert {name: value for name, value in samples.items() if "pgq_limit" in name} == {
+            "pgq_limit_amount{limit=idle}": 5,
+            "pgq_limit_used{limit=idle}": 0,
+            "pgq_limit_paused{limit=idle}": 1,
+            "pgq_limit_amount{limit=llm/tokens}": 1000,
+            "pgq_limit_used{limit=llm/tokens}": 300,
+            "pgq_limit_paused{limit=llm/tokens}": 0,
+        }
+
     def test_inexact_count(self, client):
         client.enqueue_many("q", 10_001 * [None])
         samples = scraped(registry(QueueMetrics(client)))
@@ -143,7 +163,7 @@ class TestQueues:
         monkeypatch.setattr(client._database, "_own_rows", send)
         samples = scraped(registry(QueueMetrics(client)))
         assert len([name for name in samples if "paused" in name]) == 21
-        assert send.call_count == 4  # the others read the stalls and crashes, and ask for shards
+        assert send.call_count == 5  # the others read the stalls, crashes, limits and shards
 
     def test_observer_role_can_scrape(self, as_role):
         observer = as_role("observer").info
@@ -351,7 +371,8 @@ def test_the_guides_example(client, database, tmp_path):
         port = free.getsockname()[1]
     (tmp_path / "work.py").write_text(example.replace("9464", str(port)))
     client.create_queue("failed")
-    client.create_queue("emails", dead_letter_queue="failed")
+    client.set_limit("smtp", 100, HOUR)
+    client.create_queue("emails", dead_letter_queue="failed", limits=["smtp"])
     client.enqueue("emails", {"to": "ada"})
     exported = set()
 
