@@ -4,6 +4,7 @@ import io
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from datetime import timedelta
 from unittest import mock
 from urllib.parse import parse_qs, urlencode, urlsplit
 
@@ -128,6 +129,17 @@ class DashboardTests(TestCase):
         grant("change_job")
         assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
         assert self.queues.resume_queue("mail")
+
+    def test_a_named_limit_is_paused_with_the_permission_to_change(self):
+        self.queues.set_limit("api", 5, timedelta(seconds=1))
+        self.addCleanup(self.queues.drop_limit, "api")
+        pause, resume = (f"/jobs/limits/{action}?name=api" for action in ("pause", "resume"))
+        form = form_of(self.client.get(pause))
+        assert self.client.post(pause, form, FORM)["Location"].startswith("/jobs/limits?")
+        self.staff.user_permissions.set(Permission.objects.filter(codename="view_job"))
+        assert "until resumed" in self.client.get("/jobs/limits").text
+        assert self.client.post(resume, form, FORM).status_code == 403
+        assert self.queues.resume_limit("api")
 
     def test_permissions_can_be_turned_off_or_added_to_a_function(self):
         self.client.force_login(self.customer)

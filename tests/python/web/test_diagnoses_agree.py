@@ -65,6 +65,7 @@ RUN_LIMIT = """alter_queue('q', options => '{"max_run_time": "1 s"}')"""
 NO_BACKLOG = """alter_queue('q', options => '{"max_backlog": 0}')"""
 CRASH_LIMIT = """alter_queue('q', options => '{"max_crashes": 5}')"""
 SHORT_CRASH = "claim('q', 'w', visibility_timeout => '10 ms'); pg_sleep(0.02); sweep(); "
+NAMED_LIMIT = """set_limit('l', 1, '1 h'); alter_queue('q', options => '{"limits": ["l"]}')"""
 FAIL = "retry(job_id, token, 'no', '0') from claim('q', 'w')"
 EXHAUSTED = "max attempts exceeded"
 
@@ -165,6 +166,12 @@ WAYS = {
         "rate limit",
         "backlog",
         "Raise the limit",
+    ),
+    "named limit": Way(
+        f"{NAMED_LIMIT}; {JOB}; {JOB}; {CLAIM}", "ready", "named limit", "backlog", "set_limit"
+    ),
+    "paused limit": Way(
+        f"{NAMED_LIMIT}; {JOB}; pause_limit('l')", "ready", "limit paused", "backlog", "pause_limit"
     ),
     # The group
     "full group": Way(

@@ -202,6 +202,31 @@ def test_pause_limit_and_resume_a_group(page, url, client):
     click("Open group", "Group a/b")
 
 
+def test_pause_and_resume_a_named_limit(page, url, client):
+    name = "llm/".ljust(100, "x")
+    client.set_limit(name, 10**15, timedelta(hours=1))
+    client.alter_queue("q", limits=[name])
+    client.enqueue("q")
+    page.set_viewport_size({"width": 360, "height": 700})
+
+    def click(text, next_text):
+        page.get_by_text(text, exact=True).click()
+        expect(page.locator("body")).to_contain_text(next_text)
+        assert page.evaluate("document.documentElement.scrollWidth") == 360, text
+
+    page.goto(f"{url}/queues")
+    click("Named limits", "0 of 1,000,000,000,000,000 per 1 h")
+    click("Pause limit…", "Pause this limit?")
+    page.get_by_label("Duration").fill("2 hours")
+    click("Pause limit", "The limit was paused.")
+    assert client.claim("q", "w") == []
+    page.goto(f"{url}/jobs/1")
+    click("Open named limits", "ends in 2 h")
+    click("Resume limit", "The limit was resumed.")
+    expect(page.locator("h1")).to_have_text("q")
+    assert len(client.claim("q", "w")) == 1
+
+
 NEW_ACTIONS = {
     "selection": ("/jobs", "Suspend selected…", "Suspend 1 job", "1 job suspended."),
     "limits": ("/queue?name=q", "Change limits…", "Save limits", "The limits were changed."),

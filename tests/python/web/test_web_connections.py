@@ -23,6 +23,7 @@ MAX_TRIPS = {
     "/": 8,
     "/queues": 7,
     "/queue?name=q": 14,
+    "/limits": 4,
     "/group?queue=q&group_key=g": 7,
     "/tasks": 6,
     "/schedules": 5,

@@ -57,6 +57,11 @@ _MESSAGES = {
     ),
     "group resumed": "The group was resumed.",
     "group unblocked": "The group was unblocked.",
+    "limit paused": "The limit was paused.",
+    "limit pause not extended": (
+        "Nothing was changed: the limit is already paused for at least as long."
+    ),
+    "limit resumed": "The limit was resumed.",
     "no change": "Nothing was changed.",
 }
 _RETRYING_MESSAGES = _MESSAGES | {"promoted": "{jobs} now due for a retry."}

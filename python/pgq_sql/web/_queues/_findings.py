@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from typing import get_args
@@ -25,6 +26,7 @@ _STATES = {
     "backlog above threshold": "ready",
     "paused with jobs waiting": "ready",
     "no live worker": "ready",
+    "oversized job": "ready",
     "jobs keep failing": "retrying",
     "outbox fails": "retrying",
     "blocked group": "dead",
@@ -37,15 +39,15 @@ _CAUSES = ("no live worker", "stalled worker")
 _SYMPTOMS = ("backlog", "backlog above threshold", "backlog behind group")
 
 
-def health(request: Request, queue: str | None = None) -> Row:
-    """Return the template values for the findings about one queue, or for all findings.
+def health(request: Request, queue: str | None = None, limits: Iterable[str] = ()) -> Row:
+    """Return the template values for the findings about a queue and its limits, or for all.
 
     Findings with the same name and severity share a line, so that an outage of many queues or
     workers does not displace the others.
     """
     findings = client_of(request).doctor()
     if queue is not None:
-        findings = _of_queue(request, findings, queue)
+        findings = _of_queue(request, findings, queue, limits)
     if request.state.hide_payloads:
         findings = list(map(_without_hidden, findings))
     lines: dict[tuple[str, str], list[Finding]] = {}
@@ -54,9 +56,11 @@ def health(request: Request, queue: str | None = None) -> Row:
     return {"lines": list(lines.values()), "link": partial(_jobs_link, request)}
 
 
-def _of_queue(request: Request, findings: list[Finding], queue: str) -> list[Finding]:
-    """Keep the findings about a queue and its workers."""
-    subjects = {f'queue "{queue}"'}
+def _of_queue(
+    request: Request, findings: list[Finding], queue: str, limits: Iterable[str]
+) -> list[Finding]:
+    """Keep the findings about a queue, its named limits and its workers."""
+    subjects = {f'queue "{queue}"', *(f'limit "{name}"' for name in limits)}
     if any(found.finding == "stalled worker" for found in findings):
         subjects |= {f'worker "{one.worker}"' for one in client_of(request).list_workers(queue)}
     return [found for found in findings if found.subject in subjects]
