@@ -8182,6 +8182,22 @@ $$;
 
 comment on function _queue_ids is 'Private: returns the ids of the current queue and of the dropped queues that have a name.';
 
+-- _queue_limits: returns one row with the sorted names of a queue's named limits, or no row if it
+-- has none.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _queue_limits(queue_id bigint)
+returns setof text[]
+language sql
+stable
+as $$
+  select array(select jsonb_array_elements_text(o.value))
+  from queue_option o
+  where o.queue_id = _queue_limits.queue_id and o.name = 'limits'
+$$;
+
+comment on function _queue_limits is 'Private: returns one row with the sorted names of a queue''s named limits, or no row if it has none.';
+
 -- _reconfigured_letter: returns the payload of a dead letter after its job has got the current
 -- settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.
 --
@@ -18092,22 +18108,6 @@ immutable
 return interval '1 second';
 
 comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
-
--- _queue_limits: returns one row with the sorted names of a queue's named limits, or no row if it
--- has none.
---
--- Notes:  The planner inlines this function, so the caller's settings apply.
-create or replace function _queue_limits(queue_id bigint)
-returns setof text[]
-language sql
-stable
-as $$
-  select array(select jsonb_array_elements_text(o.value))
-  from queue_option o
-  where o.queue_id = _queue_limits.queue_id and o.name = 'limits'
-$$;
-
-comment on function _queue_limits is 'Private: returns one row with the sorted names of a queue''s named limits, or no row if it has none.';
 
 -- _queues_of_limits: returns the queues that use any of the named limits.
 --

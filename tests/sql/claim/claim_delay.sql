@@ -47,21 +47,21 @@ select claim('rate', 'w');
 select is(pg_temp.delay('rate'), 50, 'below rate_limit, a job is ready');
 select pg_temp.at('2100-01-01 00:00:10+00');
 select claim('rate', 'w');
-select is(pg_temp.delay('rate'), 91000, 'at rate_limit, the oldest start must stop counting');
+select is(pg_temp.delay('rate'), 90000, 'at rate_limit, the oldest start must stop counting');
 select schedule(name => 'tick', queue => 'rate', cron => '* * * * *');
 select is(pg_temp.delay('rate'), 50000, 'a limit does not delay a schedule tick');
 select unschedule('tick');
-select pg_temp.at('2100-01-01 00:01:40.999+00');
+select pg_temp.at('2100-01-01 00:01:39.999+00');
 select is_empty($$ select claim('rate', 'w') $$, 'a claim just before the time is empty');
 select is(pg_temp.delay('rate'), 1, 'one millisecond remains');
-select pg_temp.at('2100-01-01 00:01:41+00');
+select pg_temp.at('2100-01-01 00:01:40+00');
 select isnt_empty($$ select claim('rate', 'w') $$, 'a claim at the time succeeds');
 select is(pg_temp.delay('rate'), 999999, 'without waiting jobs, the limit is ignored');
 
 select create_queue('two', max_running => 2, visibility_timeout => '30 s');
 select pg_temp.put_group('x y', null, 'two'), pg_temp.take('two'), pg_temp.settle('release', 'x');
 select is(pg_temp.delay('two'), 50, 'a release frees capacity');
-select pg_temp.at('2100-01-01 00:01:51+00'), alter_queue('two', max_running => 1);
+select pg_temp.at('2100-01-01 00:01:50+00'), alter_queue('two', max_running => 1);
 select is(pg_temp.delay('two'), 20000, 'a new max_running counts the rest of a lease');
 
 select * from finish();

@@ -31,7 +31,8 @@ select pg_temp.after(211);
 select is(pg_temp.take_group(), '42 4', 'the rest follows');
 
 -- Round robin gives each group the same number of starts, however often consumers poll.
-create function pg_temp.turns(queue text, since integer, n integer) returns text language plpgsql as $$
+create function pg_temp.turns(queue text, since integer, n integer)
+returns text language plpgsql as $$
 declare
   turns text[];
   job claimed_job;
@@ -65,8 +66,8 @@ select purge_queue('three');
 
 -- The group whose turn it is keeps it until its job fits.
 select pg_temp.after(4000);
-select pg_temp.put('three', '10 11 12', group_key => 'z'), pg_temp.put('three', '95', group_key => 'y'),
-  pg_temp.put('three', '13 14 15', group_key => 'x');
+select pg_temp.put('three', '10 11 12', group_key => 'z'),
+  pg_temp.put('three', '95', group_key => 'y'), pg_temp.put('three', '13 14 15', group_key => 'x');
 create temp table started as
 select pg_temp.after(4000 + 11 * i)::text, pg_temp.take('three') as jobs
 from generate_series(0, 2) i;

@@ -11,7 +11,8 @@ select pg_temp.limited('q'), pg_temp.limited('other');
 select pg_temp.put('q', '60 50 1'), pg_temp.put('other', '2');
 select pg_temp.take(), pg_temp.after(1), pg_temp.take('other');
 create function pg_temp.explained(payload text) returns text language sql as $$
-  select string_agg(concat_ws(' | ', reason, detail, blocking_job_id = pg_temp.id('50'), until - _now()), '; ')
+  select string_agg(
+    concat_ws(' | ', reason, detail, blocking_job_id = pg_temp.id('50'), until - _now()), '; ')
   from explain_job(pg_temp.id(payload))
   where reason <> 'no live worker'
 $$;
@@ -38,7 +39,8 @@ select matches(pg_temp.explained('50'),
 select is(count(*), 0::bigint, 'a pause with an end needs no finding')
 from doctor() where finding = 'paused limit';
 select pause_limit('tokens');
-select is(detail, 'the limit of 100 per 01:00:00 is paused without end, and holds queue "other" and 1 more',
+select is(detail,
+  'the limit of 100 per 01:00:00 is paused without end, and holds queue "other" and 1 more',
   'a pause without end is reported')
 from doctor() where finding = 'paused limit';
 

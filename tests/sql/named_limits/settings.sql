@@ -30,12 +30,14 @@ from unnest(array['"tokens"', '{}', '[1]', '[null]', '[["tokens"]]',
 select pg_temp.limited('q', '{tokens,requests,tokens}'), create_queue('free');
 select results_eq(
   $$select queue, limits from get_queue_limits('{q,free,missing}')$$,
-  $$values ('free', null), ('q', '{requests,tokens}'::text[])$$, 'the names are sorted and distinct');
+  $$values ('free', null), ('q', '{requests,tokens}'::text[])$$,
+  'the names are sorted and distinct');
 select is(queues, '{q}', 'the view lists the queues') from named_limits where name = 'tokens';
 select is(alter_queue('q', options => '{"limits": ["tokens", "requests"]}'), false,
   'the order of the names is no change');
 select is(pg_temp.error_of($$select drop_limit('tokens')$$),
-  'JQ004 cannot drop a limit that a queue uses: queue "q" uses limit "tokens"', 'a used limit stays');
+  'JQ004 cannot drop a limit that a queue uses: queue "q" uses limit "tokens"',
+  'a used limit stays');
 
 -- Changes that can let a job start wake the consumers.
 select pg_temp.notified(), set_limit('tokens', 200, '1 day');
@@ -73,7 +75,8 @@ select is(
   '22023 the header cost is not valid: tree.children[1]: 5', 'enqueue_tree names the node');
 select is(pg_temp.error_of($$select enqueue('free', headers => '{"cost": 5}')$$), 'accepted',
   'a queue without named limits checks nothing');
-select enqueue('q', headers => '{"cost": {"requests": 9}}'), enqueue('q', headers => '{"cost": null}');
+select enqueue('q', headers => '{"cost": {"requests": 9}}'),
+  enqueue('q', headers => '{"cost": null}');
 select pg_temp.take();
 select is(pg_temp.used(), 2, 'a cost may name a limit that the queue does not use, or be null');
 

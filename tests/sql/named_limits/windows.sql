@@ -15,7 +15,8 @@ select is(pg_temp.take(), '', 'a cheaper job does not pass it');
 select is(pg_temp.used(), 90, 'the view shows the use');
 select is(claim_delay_ms('q', 60000), 5500, 'the delay ends when the job fits');
 select is(
-  (select run_at - observed_at from settle_and_claim('{q}', 'w', options => '{"next_claim": true}')),
+  (select run_at - observed_at
+    from settle_and_claim('{q}', 'w', options => '{"next_claim": true}')),
   '5.5 s', 'next_claim tells the same time');
 select pg_temp.after(5.499);
 select is(pg_temp.take(), '', 'starts count for the whole window');
@@ -109,7 +110,8 @@ select is(
 select set_limit('tokens', 1000, '100 s');
 select pg_temp.put('q', '1'), pg_temp.after(20000 + i / 2.0), pg_temp.take()
 from generate_series(1, 300) i;
-select cmp_ok(max(cardinality(costs)), '<=', 101, 'a window has about 100 buckets') from limit_usage;
+select cmp_ok(max(cardinality(costs)), '<=', 101, 'a window has about 100 buckets')
+from limit_usage;
 select is(count(*), 1::bigint, 'old rows are deleted') from limit_usage where name = 'tokens';
 
 select * from finish();
