@@ -1115,7 +1115,8 @@ comment on table lane is
 comment on column lane.id is 'queue_id * 65536 + priority + 32768.';
 comment on column lane.ordered is 'Whether the lane has had jobs with a group.';
 comment on column lane.linked is
-  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time.';
+  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time or '
+  'named limits.';
 
 -- mark: the watermarks from which claims and sweeps scan each lane (_watermark).
 --
@@ -7103,7 +7104,7 @@ comment on function _key_cursor_id is 'Private: returns the mark.lane_id of the 
 
 -- _lane_has_side_rows: returns whether the claims of a lane's queue must read side tables.
 --
--- Notes:  These are link, for prerequisites, and queue_option, for max_run_time.
+-- Notes:  These are link, for prerequisites, and queue_option, for max_run_time and limits.
 create or replace function _lane_has_side_rows(l lane)
 returns boolean
 language sql
@@ -31338,8 +31339,8 @@ declare
   limits text[];
   removed boolean;
 begin
-  if options ->> 'max_run_time' is not null then
-    -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
+  if options ->> 'max_run_time' is not null or options['limits'] not in ('null', '[]') then
+    -- This flag makes the queue's claims read these options; see _lane_has_side_rows.
     perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
   end if;
   if options['limits'] <> 'null' then
@@ -49219,7 +49220,7 @@ begin
   -- 1. Read the queue.
   loop
     select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null or exists (select from _queue_limits(q.id)),
+      coalesce(q.max_running, q.rate_limit) is not null,
       exists (
         select from lane l
         where l.id between _first_lane(q.id) and _last_lane(q.id)
@@ -49255,16 +49256,17 @@ begin
     must_read_lanes := true;
   end if;
 
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  -- 4. Prepare for groups, dependencies, max_run_time and named limits. A plain queue has none.
   if must_read_lanes then
     write_limit := coalesce(write_limit, _new_write_limit());
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
     from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    -- One flag of the lane covers jobs that wait for others, max_run_time and named limits.
     if has_side_rows then
       -- Even a call that claims nothing applies on_dead to the first jobs.
       perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
       max_run_time := _queue_run_limit(id);
+      has_limits := has_limits or exists (select from _queue_limits(id));
     end if;
   end if;
 

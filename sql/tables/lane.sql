@@ -23,4 +23,5 @@ comment on table lane is
 comment on column lane.id is 'queue_id * 65536 + priority + 32768.';
 comment on column lane.ordered is 'Whether the lane has had jobs with a group.';
 comment on column lane.linked is
-  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time.';
+  'Whether the lane has had jobs with children or dependencies, or the queue a max_run_time or '
+  'named limits.';

@@ -5,7 +5,7 @@ begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
     {done_jobs, view}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
-    {throttle, comment}}');
+    {lane, comment}, {throttle, comment}}');
 end $$;
 
 -- These stay empty, because the upgrade to 0013 has converted the rows that depended on them.

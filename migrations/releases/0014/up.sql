@@ -6,7 +6,7 @@ begin
     {done_jobs, view}, {done_job_legacy, access exclusive},
     {given_retry_limit, access exclusive}, {failure_hook, comment}, {follow_up, comment},
     {job_retention, comment}, {retry_state, comment}, {step_failure, comment},
-    {throttle, access exclusive}}');
+    {lane, comment}, {throttle, access exclusive}}');
 end $$;
 
 -- A downgrade keeps the new type, tables and column, for the calls that it interrupts.

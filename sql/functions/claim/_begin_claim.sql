@@ -37,7 +37,7 @@ begin
   -- 1. Read the queue.
   loop
     select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
-      coalesce(q.max_running, q.rate_limit) is not null or exists (select from _queue_limits(q.id)),
+      coalesce(q.max_running, q.rate_limit) is not null,
       exists (
         select from lane l
         where l.id between _first_lane(q.id) and _last_lane(q.id)
@@ -73,16 +73,17 @@ begin
     must_read_lanes := true;
   end if;
 
-  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  -- 4. Prepare for groups, dependencies, max_run_time and named limits. A plain queue has none.
   if must_read_lanes then
     write_limit := coalesce(write_limit, _new_write_limit());
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
     from lane l where l.id between _first_lane(_begin_claim.id) and _last_lane(_begin_claim.id);
-    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    -- One flag of the lane covers jobs that wait for others, max_run_time and named limits.
     if has_side_rows then
       -- Even a call that claims nothing applies on_dead to the first jobs.
       perform _evaluate_next_in_lanes(id, greatest(n, 0), write_limit);
       max_run_time := _queue_run_limit(id);
+      has_limits := has_limits or exists (select from _queue_limits(id));
     end if;
   end if;
 

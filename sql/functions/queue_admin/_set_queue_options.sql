@@ -16,8 +16,8 @@ declare
   limits text[];
   removed boolean;
 begin
-  if options ->> 'max_run_time' is not null then
-    -- This flag makes the queue's claims read the option; see _lane_has_side_rows.
+  if options ->> 'max_run_time' is not null or options['limits'] not in ('null', '[]') then
+    -- This flag makes the queue's claims read these options; see _lane_has_side_rows.
     perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
   end if;
   if options['limits'] <> 'null' then
