@@ -283,12 +283,12 @@ set local pgq_install.added_functions = '{
 "_check_import()", "_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)",
 "_check_job_filter(jsonb)", "_check_job_option(text,jsonb)",
 "_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])",
-"_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
-"_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
-"_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
-"_check_pattern(text)", "_check_period(text,interval)",
-"_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
-"_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_lease(text,interval)", "_check_limit_record(jsonb)",
+"_check_limits(text,integer,integer,interval,integer,text)", "_check_links(bigint[],text)",
+"_check_move(text[])", "_check_node(jsonb,integer,integer)", "_check_not_null(text,anyelement)",
+"_check_options(jsonb)", "_check_other_job_options(jsonb)", "_check_pattern(text)",
+"_check_period(text,interval)", "_check_queue_list(text[],integer[],boolean[])",
+"_check_queue_name(text)", "_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
 "_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
 "_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
 "_check_schedule_owner(schedule_declaration,jsonb)", "_check_schedule_record(jsonb)",
@@ -405,11 +405,11 @@ set local pgq_install.added_functions = '{
 "_holder_lookahead()", "_holders_in_group(bigint,text,timestamp with time zone)",
 "_id_as_number(jsonb)", "_idle_capacity(jsonb,text[])", "_idle_lock_key(bigint)",
 "_ids_to_lock(bigint[],boolean)", "_import_committed()", "_import_expired_leases()",
-"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_lines_read()",
-"_import_live_jobs(bigint[])", "_import_lock_key(bigint)", "_import_pause_note()",
-"_import_queues()", "_import_schedule_records()", "_import_schedules(jsonb)",
-"_imported_id(bigint,text)", "_imported_job(jsonb,bigint)", "_index_findings()",
-"_index_repair(text,text,text,text)", "_index_unused_history()",
+"_import_external_ids()", "_import_groups(bigint[])", "_import_keys()", "_import_limits()",
+"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
+"_import_pause_note()", "_import_queues()", "_import_schedule_records()",
+"_import_schedules(jsonb)", "_imported_id(bigint,text)", "_imported_job(jsonb,bigint)",
+"_index_findings()", "_index_repair(text,text,text,text)", "_index_unused_history()",
 "_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
 "_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
 "_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
@@ -463,12 +463,12 @@ set local pgq_install.added_functions = '{
 "_like_pattern(text)", "_limit_findings()", "_limit_lock_key(bigint)",
 "_limit_state(text,timestamp with time zone)",
 "_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)",
-"_limited_until(queue)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
-"_link_dependencies(bigint[],bigint[])", "_link_lock_key()",
-"_link_new_jobs(bigint[],bigint,bigint[],text,job)", "_link_predecessor(bigint,bigint,job_request)",
-"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
-"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
-"_live_state(job,timestamp with time zone)",
+"_limited_until(queue)", "_limits_of_queues(bigint[])", "_link_committed()",
+"_link_dead_letter(bigint,bigint,text)", "_link_dependencies(bigint[],bigint[])",
+"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
+"_link_predecessor(bigint,bigint,job_request)", "_link_request(bigint[],job_request,job)",
+"_linked_children(bigint,bigint,integer,integer)", "_linked_parent(bigint)", "_listing_hint(jsonb)",
+"_live_dead_or_gone(bigint)", "_live_state(job,timestamp with time zone)",
 "_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)", "_lock_batch(bigint[],bigint[])",
 "_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
 "_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
@@ -687,8 +687,9 @@ set local pgq_install.added_functions = '{
 "_wake_groups(queue,text)", "_wake_job(bigint)",
 "_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
 "_warn_of_dead_letters(bigint)", "_warn_of_failed_dependency(bigint)",
-"_warn_of_follow_up_queue(text,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
-"_watermark(bigint)", "_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
+"_warn_of_follow_up_queue(text,text)", "_warn_of_missing_limits(bigint[])",
+"_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)", "_watermark(bigint)",
+"_window_has_ended(bigint,text)", "_with_letter_queues(bigint[])",
 "_with_postponed_side_rows(bigint[])", "_within_lock_share(text,integer,integer)",
 "_without_causes(text)", "_without_ids(bigint[],bigint[])", "_without_key(jsonb,text)",
 "_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
@@ -4777,6 +4778,7 @@ begin
     '_cause_kept_until(bigint)',
     '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
     '_check_costs(bigint,jsonb[],boolean)',
+    '_check_limit_record(jsonb)',
     '_check_period(text,interval)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
@@ -4829,6 +4831,7 @@ begin
     '_history_partitions()',
     '_holders_in_group(bigint,text,timestamp with time zone)',
     '_idle_capacity(jsonb,text[])',
+    '_import_limits()',
     '_import_pause_note()',
     '_import_schedule_records()',
     '_index_history(regclass)',
@@ -4858,6 +4861,7 @@ begin
     '_limit_findings()',
     '_limit_state(text,timestamp with time zone)',
     '_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)',
+    '_limits_of_queues(bigint[])',
     '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -4960,6 +4964,7 @@ begin
     '_valid_places(limit_place[],timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
+    '_warn_of_missing_limits(bigint[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -40017,10 +40022,10 @@ comment on function _storage_findings is 'Private: returns the findings of docto
 
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _lock_queue_table, _import_external_ids, _import_keys, _import_live_jobs and
---         _import_schedule_records.
--- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
---         _import_schedule_records.
+-- Locks:  as _import_limits, _lock_queue_table, _import_external_ids, _import_keys,
+--         _import_live_jobs and _import_schedule_records.
+-- Raises: as _check_import, _import_limits, _import_queues, _import_groups, _import_external_ids,
+--         _import_keys and _import_schedule_records.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -40037,6 +40042,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A deployment also creates its limits before it locks the queues.
+  perform _import_limits();
   -- A concurrent import of the same jobs must have ended before this one looks for them.
   perform _lock_queue_table();
   skipped := _skip_stored_jobs();
@@ -40051,6 +40058,7 @@ begin
   group by u.id
   order by u.id;
   existing := _import_queues();
+  perform _warn_of_missing_limits(existing);
   perform _import_groups(existing);
   perform _import_external_ids();
   perform _import_keys();
@@ -40240,7 +40248,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}'), ('schedule', '{name}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}'), ('named_limit', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -40271,6 +40279,11 @@ begin
   from versions v
   where v.dead_letter_queue_id not in (select o.id from versions o)
   union all
+  select l.line, format('no named_limit record matches the limit %s', n.name)
+  from import_line l, jsonb_path_query(l.fields, '$.options.limits[*] ? (@ != null)') n (name)
+  where l.type = 'queue'
+    and n.name not in (select o.fields -> 'name' from import_line o where o.type = 'named_limit')
+  union all
   select l.line, 'no queue record matches its queue and settings'
   from import_line l
   where case
@@ -40291,11 +40304,45 @@ $$;
 
 comment on function _check_import is 'Private: checks that the records of an import are complete and consistent with each other.';
 
+-- _check_limit_record: validates the pause and the starts of a named_limit record.
+--
+-- Raises: 22023, or the error of a failed conversion.
+-- Notes:  create_limit checks the ranges of the other fields; see _import_limits.
+create or replace function _check_limit_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  -- Claims add their costs to the sum, which must remain a bigint.
+  max_sum constant bigint := 1000 * _max_cost();
+  given constant limit_usage := jsonb_populate_record(null::limit_usage, fields);
+begin
+  perform jsonb_populate_record(null::named_limit, fields),
+    _checked_pause_end((fields ->> 'paused_until')::timestamptz, null, _now());
+  if given.costs <> '{}' and (array_ndims(given.costs) = 1 and 0 <= all (given.costs)
+    and (select sum(n) from unnest(given.costs) n) <= max_sum) is not true
+  then
+    raise exception 'field "costs" must be a list of integers that are not negative'
+      using errcode = '22023', detail = format('Their sum can be at most %s.', max_sum);
+  elsif cardinality(given.started_at) is distinct from cardinality(given.costs)
+    or given.started_at <> array(
+      select u.at from unnest(given.started_at) u (at) where isfinite(u.at) order by u.at)
+  then
+    raise exception 'field "started_at" must have one ascending time for each of "costs"'
+      using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_limit_record is 'Private: validates the pause and the starts of a named_limit record.';
+
 -- _check_move: returns the ids of queues that can be moved to another shard together.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue,
---         or if a pause has an end, which the move's own pause would replace.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue or
+--         split a named limit, or if a pause has an end, which the move's own pause would replace.
 -- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
 --         The next release must keep them, because the previous package may run the move.
 create or replace function _check_move(queues text[])
@@ -40326,6 +40373,17 @@ begin
   if found then
     raise exception 'cannot move a queue apart from its dead-letter queue'
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  -- On two shards, each copy of the limit would grant the whole amount.
+  select format('queue "%s" also uses limit "%s"', q.name, n.name) into split
+  from unnest(_limits_of_queues(ids)) n (name), _queues_of_limits(array[n.name]) q
+  where q.id <> all (ids)
+  order by n.name, q.name
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from the other queues of its limit'
+      using errcode = 'JQ004', detail = split,
+        hint = 'Move all queues of the limit together. The view named_limits lists them.';
   end if;
   perform _begin_move();
   return ids;
@@ -40391,6 +40449,8 @@ begin
   end if;
 
   case type
+    when 'named_limit' then
+      perform _check_limit_record(given);
     when 'queue' then
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
@@ -40553,10 +40613,12 @@ $$;
 
 comment on function _check_step_record is 'Private: validates the export record of a step, wait or signal.';
 
--- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
+-- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs, schedules and
+-- named limits.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; as _lock_for_move, _delete_side_rows and _drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows, _drop_queue and
+--         drop_limit.
 -- Raises: as _lock_queue_table and _drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
@@ -40575,11 +40637,13 @@ set search_path from current
 as $$
 declare
   names text[];
+  limits text[];
   unfinished bigint[];
   finished bigint[];
 begin
   perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  limits := _limits_of_queues(queue_ids);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
   from lane l
@@ -40621,6 +40685,10 @@ begin
     order by j.id
     for update of j), 'queue dropped');
   perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
+  -- Another queue may have been given a limit after the move was interrupted.
+  perform drop_limit(n.name)
+  from unnest(limits) n (name)
+  where not exists (select from _queues_of_limits(array[n.name]));
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d
@@ -40628,7 +40696,7 @@ begin
 end
 $$;
 
-comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs, schedules and named limits.';
 
 -- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
 --
@@ -40708,6 +40776,18 @@ begin
 
   described := _with_letter_queues(
     queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
+  return query
+  select _to_record('named_limit', null, jsonb_build_object(
+    'name', n.name, 'amount', l.amount, 'per', l.per, 'paused_until', l.paused_until,
+    'started_at', s.started_at, 'costs', s.costs))::text
+  from unnest(_limits_of_queues(described)) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral (
+    select array_agg(r.at order by r.at) as started_at, array_agg(r.n order by r.at) as costs
+    from _recent_starts(l.started_at, l.costs, l.span, clock) r
+  ) s
+  order by n.name collate "C";
+
   return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
@@ -41246,6 +41326,53 @@ $$;
 
 comment on function _import_keys is 'Private: assigns the dedup keys of an import to their jobs.';
 
+-- _import_limits: creates the missing named limits of an import, with their pauses and starts.
+--
+-- Locks:  as create_limit, in order of name; the locks of the new limits that have starts.
+-- Raises: 22023 for a value that create_limit rejects.
+-- Notes:  No start is dated in the future, because the clock of the source may be ahead.
+create or replace function _import_limits()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  given record;
+begin
+  for given in
+    select l.line, r.name, r.amount, r.per, u.started_at, u.costs,
+      (l.fields ->> 'paused_until')::timestamptz as until
+    from import_line l, jsonb_populate_record(null::named_limit, l.fields) r,
+      jsonb_populate_record(null::limit_usage, l.fields) u
+    where l.type = 'named_limit'
+    order by r.name
+  loop
+    continue when not create_limit(given.name, given.amount, given.per);
+    insert into limit_pause select given.name, given.until where given.until > clock;
+    continue when given.costs is null;
+    perform pg_advisory_xact_lock(_named_limit_lock_key(given.name));
+    -- drop_limit can leave a row of an earlier limit with this name.
+    delete from limit_usage u where u.name = given.name;
+    insert into limit_usage (name, seq, started_at, costs, line)
+    select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
+      given.costs, '{}';
+  end loop;
+exception when invalid_parameter_value then
+  declare
+    detail text;
+    hint text;
+  begin
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception 'line %: %', given.line, sqlerrm
+      using errcode = '22023', detail = detail, hint = hint;
+  end;
+end
+$$;
+
+comment on function _import_limits is 'Private: creates the missing named limits of an import, with their pauses and starts.';
+
 -- _import_live_jobs: inserts the live jobs of an import. Returns the number of leases it released.
 --
 -- Locks:  the import lock of each existing queue, shared; as _register_producer.
@@ -41619,10 +41746,35 @@ return case when value is null then '{}' else jsonb_build_object(name, value) en
 
 comment on function _json_field is 'Private: returns an object with one field, or an empty object if the value is SQL null.';
 
--- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
+-- _limits_of_queues: returns the sorted names of the named limits that any of the queues uses.
+create or replace function _limits_of_queues(queue_ids bigint[])
+returns text[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select distinct unnest(l.names) collate "C"
+    from unnest(queue_ids) n (id)
+    -- A drop leaves the options that were locked.
+    cross join lateral (select from queue v where v.id = n.id and v.current offset 0) q
+    cross join lateral (select * from _queue_limits(n.id) offset 0) l (names)
+    order by 1);
+end
+$$;
+
+comment on function _limits_of_queues is 'Private: returns the sorted names of the named limits that any of the queues uses.';
+
+-- _lock_for_move: locks the schedules, the live and dead jobs and the named limits of queues, and
+-- returns the jobs.
 --
--- Locks:  the rows of schedule, dead_job and job.
--- Notes:  A tick that fired after this call would be missing from the copy.
+-- Locks:  the rows of schedule, dead_job, job and named_limit.
+-- Notes:  A tick, or a change or pause of a limit, after this call would be missing from the copy.
 --         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
 returns table (job_id bigint, digest bigint)
@@ -41654,11 +41806,15 @@ begin
   )
   select array_agg(u.id), array_agg(u.hash) into ids, digests
   from (table dead union all table live) u (id, hash);
+  perform from named_limit l
+  where l.name = any (_limits_of_queues(queue_ids) collate "C")
+  order by l.name
+  for update;
   return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;
 
-comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
+comment on function _lock_for_move is 'Private: locks the schedules, the live and dead jobs and the named limits of queues, and returns the jobs.';
 
 -- _queue_of_job: returns the queue id of a live or dead job, or null.
 create or replace function _queue_of_job(job_id bigint)
@@ -41745,6 +41901,7 @@ begin
   from (
     values
       ('header', null::regclass, '{format,version}'::text[]),
+      ('named_limit', 'named_limit', '{name}'),
       ('queue', 'queue', '{queue,options}'),
       ('group_setting', 'group_setting', '{queue}'),
       ('group_starts', null, '{queue,group_key,started_at,starts}'),
@@ -41772,6 +41929,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'named_limit' then
+    known := known || '{paused_until,started_at,costs}'::text[];  -- from other tables
   elsif type = 'queue' then
     -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
     known := known || '{retry_limit_given,paused_until}'::text[];
@@ -41958,6 +42117,39 @@ return jsonb_strip_nulls(
 
 comment on function _to_record is 'Private: converts a row to an export record, without null columns and JSON columns.';
 
+-- _warn_of_missing_limits: warns of each existing queue that lacks a named limit which it has in
+-- the import.
+--
+-- Notes:  The queue keeps its settings, so the imported jobs run without that limit.
+create or replace function _warn_of_missing_limits(existing bigint[])
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  lacking record;
+begin
+  for lacking in
+    select l.fields ->> 'queue' as queue, string_agg(distinct n.name, ', ') as names
+    from import_line l
+    cross join _imported_id((l.fields ->> 'id')::bigint, 'queue') q (id)
+    cross join jsonb_array_elements_text(nullif(l.fields #> '{options,limits}', 'null')) n (name)
+    where l.type = 'queue' and q.id = any (existing)
+      and n.name <> all (_limits_of_queues(array[q.id]))
+    group by 1
+    order by 1
+  loop
+    raise warning 'queue "%" lacks named limits that it has in the export: %',
+      lacking.queue, lacking.names
+      using errcode = '01JQ1',
+        hint = 'The imported jobs run without them. Set the option limits with alter_queue.';
+  end loop;
+end
+$$;
+
+comment on function _warn_of_missing_limits is 'Private: warns of each existing queue that lacks a named limit which it has in the import.';
+
 -- _with_letter_queues: returns the given queues and, recursively, every dead-letter queue that they
 -- have had.
 create or replace function _with_letter_queues(queue_ids bigint[])
@@ -42022,7 +42214,8 @@ Returns queues with their jobs, schedules and subscriptions, as lines of JSON fo
 
 All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
 letters of the named queues is exported too. The other dead-letter queues, and the queues that an
-`on_failure` names, are exported without their jobs.
+`on_failure` names, are exported without their jobs. The named limits of all these queues are
+included, with their pauses and recent starts.
 
 Arguments:
   queues: The names of the queues. Null exports all queues.
@@ -42122,6 +42315,9 @@ Imports the lines of `export_jobs`.
 
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
+
+Missing named limits are created with their pauses and recent starts, and existing ones are not
+changed. The call warns if an existing queue lacks a named limit that it has in the export.
 
 Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
 unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The

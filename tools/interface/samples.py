@@ -129,6 +129,13 @@ JOBS = r"""
     select save_retry_state(job_id, token, 2, '{"page": 3}', 'timeout'), release(job_id, token)
     from claim('syncs', 'w');
 
+    -- Two named limits that have counted a start, of which one is paused.
+    select set_limit(n, 90000, '36500 days') from unnest('{llm/requests,llm/tokens}'::text[]) n;
+    select create_queue('prompts', options => '{"limits": ["llm/requests", "llm/tokens"]}');
+    select enqueue('prompts', '"prompt"', headers => '{"cost": {"llm/tokens": 1200}}');
+    select release(job_id, token) from claim('prompts', 'w');
+    select pause_limit('llm/requests');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

@@ -282,6 +282,173 @@ $$;
 
 comment on function _append_limit_usage is 'Private: replaces the current row of a named limit in limit_usage. It adds `cost` as a start at `clock`. A queue''s place becomes `place`, which is null to leave the line.';
 
+create or replace function _apply_import()
+returns table (item text, count bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  existing bigint[];
+  released bigint;
+  skipped bigint;
+begin
+  perform _check_import();
+  -- A deployment also creates its limits before it locks the queues.
+  perform _import_limits();
+  -- A concurrent import of the same jobs must have ended before this one looks for them.
+  perform _lock_queue_table();
+  skipped := _skip_stored_jobs();
+  insert into import_id
+  select u.id, _next_job_id(), 'job'
+  from (
+    select unnest(array_remove(l.id || array[
+      l.fields ->> 'parent_id', l.fields ->> 'tree_id', l.fields ->> 'waits_for',
+      l.fields ->> 'job_id', l.fields ->> 'on_id', l.fields ->> 'failed_job_id']::bigint[], null))
+    from import_line l
+  ) u (id)
+  group by u.id
+  order by u.id;
+  existing := _import_queues();
+  perform _warn_of_missing_limits(existing);
+  perform _import_groups(existing);
+  perform _import_external_ids();
+  perform _import_keys();
+
+  insert into dead_job (
+    id, queue_id, settings, token, parent_id, tree_id, priority, run_at, enqueued_at, attempt,
+    worker, expires_at, expires_in, keep_done, redrives, dedup_key, group_key, linked, on_dead,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
+  )
+  select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
+    r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
+    r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
+  from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
+    _imported_id(r.settings, 'settings') v (version)
+  where l.type = 'dead_job';
+
+  insert into done_job (
+    id, queue_id, settings, token, parent_id, priority, outcome, run_at, enqueued_at, attempt,
+    max_attempts, worker, expires_at, redrives, dedup_key, group_key, last_error, done_at,
+    keep_until, restore_data, headers, progress, payload, result
+  )
+  select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
+    r.group_key, r.last_error, r.done_at, r.keep_until,
+    -- Only an export by release 0002 has this key. The start does not follow from it here.
+    r.restore_data - '{lease_end,failed_job_id}'::text[] || jsonb_strip_nulls(jsonb_build_object(
+      'failed_job_id', _imported_id(_cancelled_by(r.restore_data)))),
+    r.headers,
+    l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
+  from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
+    _imported_id(r.settings, 'settings') v (version)
+  where l.type = 'done_job';
+
+  insert into job_error (
+    job_id, failed_job_id, number, failed_at, attempt, worker, error, details, sweep_at)
+  select _imported_id(r.job_id), _imported_id(r.failed_job_id), r.number, r.failed_at, r.attempt,
+    r.worker, r.error, l.fields -> 'details', case when r.number = 1 then _now() end
+  from import_line l, jsonb_populate_record(null::job_error, l.fields) r
+  where l.type = 'error';
+
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select _imported_id(r.job_id), r.created_at,
+    case when row_number() over (partition by r.job_id, r.depth) = 1 then _now() end, r.deadline,
+    r.ended_at, coalesce(octet_length((l.fields -> 'value')::text), 0), r.depth, r.is_signal,
+    r.name, r.signal, r.outcome, l.fields -> 'value'
+  from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
+  where l.type = 'step';
+
+  insert into job_wait (job_id, depth, name, signals, sleep, abandoned)
+  select _imported_id(r.job_id), r.depth, r.name, r.signals, r.sleep is true, r.abandoned is true
+  from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
+  where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
+
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select _imported_id(r.job_id), r.failed_at, _now(), r.depth, r.attempts, r.max_attempts,
+    r.is_final, r.is_followed, r.name, r.exception, r.message, r.data
+  from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
+  where l.type = 'step_failure';
+
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  select _imported_id(r.job_id), _now(), r.retries, r.failures, l.fields -> 'state'
+  from import_line l, jsonb_populate_record(null::retry_state, l.fields - 'state') r
+  where l.type = 'retry_state';
+
+  insert into link (job_id, on_id, child, outcome, error, result)
+  select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
+    l.fields -> 'result'
+  from import_line l, jsonb_populate_record(null::link, l.fields) r
+  where l.type = 'link';
+
+  -- The ids change, so a job's batches of dependents become one row that covers them all.
+  insert into passed_over (queue_id, group_key, job_id)
+  select distinct (_find_queue(l.fields ->> 'queue')).id,
+    case when r.job_id is null then r.group_key end, _imported_id(r.job_id)
+  from import_line l, jsonb_populate_record(null::passed_over, l.fields) r
+  where l.type = 'unpark';
+
+  released := _import_live_jobs(existing);
+  perform _import_expired_leases();
+  perform _flag_side_rows(array[o.job_id]), _store_side_options(array[o.job_id], o.options)
+  from (
+    select _imported_id((l.fields ->> 'job_id')::bigint),
+      jsonb_build_object(t.key, l.fields -> t.key)
+    from import_line l
+    join (
+      values ('run_limit', 'max_run_time'), ('retention', 'keep_dead'),
+        ('failure_hook', 'on_failure')
+    ) t (type, key) on t.type = l.type
+  ) o (job_id, options);
+  perform _import_schedule_records();
+  perform subscribe(l.fields ->> 'pattern', l.fields ->> 'queue')
+  from import_line l where l.type = 'subscription';
+  -- The queue is missing if it was so in the source, or if an earlier release wrote the export.
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
+  perform _start_dead_retention(
+    array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
+  -- The existing queue may have a higher group_limit.
+  perform _defer_group_unparks(q), _notify_if_idle(q.id)
+  from queue q
+  where q.id = any (existing) and q.current;
+
+  insert into imported_job (queue_id, old_id, digest, job_id)
+  select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
+  -- A job is imported again if its tree is.
+  on conflict do nothing;
+
+  delete from import_id where true;
+  return query
+  with removed as (
+    -- A queue has one record for each version of its settings.
+    delete from import_line l where true
+    returning l.type, case when l.type = 'queue' then l.fields ->> 'queue' end as name
+  )
+  select r.type, case when r.type = 'queue' then count(distinct r.name) else count(*) end
+  from removed r where r.type not in ('header', 'end') group by r.type
+  union all
+  values ('existing_queue', cardinality(existing)), ('released_job', released)
+  union all
+  select 'existing_job', skipped where skipped > 0
+  order by 1;
+end
+$$;
+
 create or replace function _apply_retry_for(target queue, r job_request)
 returns job_request
 language plpgsql
@@ -705,6 +872,172 @@ $$;
 
 comment on function _check_costs is 'Private: validates the header `cost` of new jobs, if their queue has named limits.';
 
+create or replace function _check_import()
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  records constant bigint := (select count(*) - 2 from import_line);
+  problem record;
+begin
+  with versions as materialized (
+    select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
+    from import_line l, jsonb_populate_record(null::queue, l.fields) q
+    where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
+  )
+  select l.line, format('the export should have %s records but has %s',
+    left(l.fields ->> 'records', 20), records) as message
+  into problem
+  from import_line l
+  where l.type = 'end' and l.fields -> 'records' <> to_jsonb(records)
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.id is not null
+  group by l.id
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  join (
+    values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
+      ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
+      ('retry_state', '{job_id}'), ('schedule', '{name}'), ('named_limit', '{name}')
+  ) k (type, key) on k.type = l.type
+  group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
+  having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
+  union all
+  select max(v.line), 'the queue has two current versions'
+  from versions v
+  where v.current
+  group by v.name
+  having count(*) > 1
+  union all
+  select max(v.line), 'the queue has two names'
+  from versions v
+  group by v.id
+  having count(distinct v.name) > 1
+  union all
+  select v.line, 'no queue record matches dead_letter_queue_id'
+  from versions v
+  where v.dead_letter_queue_id not in (select o.id from versions o)
+  union all
+  select l.line, format('no named_limit record matches the limit %s', n.name)
+  from import_line l, jsonb_path_query(l.fields, '$.options.limits[*] ? (@ != null)') n (name)
+  where l.type = 'queue'
+    and n.name not in (select o.fields -> 'name' from import_line o where o.type = 'named_limit')
+  union all
+  select l.line, 'no queue record matches its queue and settings'
+  from import_line l
+  where case
+    when l.id is not null then (l.fields ->> 'queue') is distinct from
+      (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
+    when l.type in (
+      'dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts', 'subscription')
+    then
+      l.fields ->> 'queue' not in (select v.name from versions v where v.current)
+  end
+  order by 1
+  limit 1;
+  if found then
+    raise exception 'line %: %', problem.line, problem.message using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_limit_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  -- Claims add their costs to the sum, which must remain a bigint.
+  max_sum constant bigint := 1000 * _max_cost();
+  given constant limit_usage := jsonb_populate_record(null::limit_usage, fields);
+begin
+  perform jsonb_populate_record(null::named_limit, fields),
+    _checked_pause_end((fields ->> 'paused_until')::timestamptz, null, _now());
+  if given.costs <> '{}' and (array_ndims(given.costs) = 1 and 0 <= all (given.costs)
+    and (select sum(n) from unnest(given.costs) n) <= max_sum) is not true
+  then
+    raise exception 'field "costs" must be a list of integers that are not negative'
+      using errcode = '22023', detail = format('Their sum can be at most %s.', max_sum);
+  elsif cardinality(given.started_at) is distinct from cardinality(given.costs)
+    or given.started_at <> array(
+      select u.at from unnest(given.started_at) u (at) where isfinite(u.at) order by u.at)
+  then
+    raise exception 'field "started_at" must have one ascending time for each of "costs"'
+      using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_limit_record is 'Private: validates the pause and the starts of a named_limit record.';
+
+create or replace function _check_move(queues text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  split text;
+begin
+  perform _lock_queue_table();
+  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  if exists (select from queue_pause p where p.queue_id = any (ids) and p.until > _now()) then
+    raise exception 'cannot move a queue during a pause that has an end'
+      using errcode = 'JQ004', hint = 'Resume the queue, or pause it without an end.';
+  end if;
+  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
+  from queue q
+  join queue d on d.id = q.dead_letter_queue_id and d.current
+  where (q.id = any (ids)) <> (d.id = any (ids))
+    and (q.current or q.id = any (ids) or exists (
+      select from job j
+      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+        and j.settings = q.version))
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from its dead-letter queue'
+      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  -- On two shards, each copy of the limit would grant the whole amount.
+  select format('queue "%s" also uses limit "%s"', q.name, n.name) into split
+  from unnest(_limits_of_queues(ids)) n (name), _queues_of_limits(array[n.name]) q
+  where q.id <> all (ids)
+  order by n.name, q.name
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from the other queues of its limit'
+      using errcode = 'JQ004', detail = split,
+        hint = 'Move all queues of the limit together. The view named_limits lists them.';
+  end if;
+  perform _begin_move();
+  return ids;
+end
+$$;
+
 create or replace function _check_queue_options(options jsonb)
 returns void
 language plpgsql
@@ -752,6 +1085,139 @@ begin
         'A healthy job can share %s crashes with the job that causes them.',
         _crashes_until_isolated());
   end if;
+end
+$$;
+
+create or replace function _check_record(type text, fields jsonb, known text[], required text[])
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  given constant jsonb := jsonb_strip_nulls(fields - 'payload')
+    || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
+  q queue;
+  j job;
+  t group_throttle;
+  f step_failure;
+  r retry_state;
+  invalid text;
+begin
+  if fields - known <> '{}' then
+    raise exception 'unknown field "%"',
+      (select left(min(k), 200) from jsonb_object_keys(fields - known) k) using errcode = '22023';
+  elsif not given ?& required then
+    raise exception 'field "%" is missing',
+      (select min(k) from unnest(required) k where not given ? k) using errcode = '22023';
+  end if;
+
+  if type in ('job', 'dead_job', 'done_job') then
+    j := jsonb_populate_record(jsonb_populate_record(j, given -> 'restore_data'), given);
+    invalid := case
+      when not _is_valid_priority((given ->> 'priority')::integer) then 'priority'
+      when jsonb_typeof(fields -> 'headers') <> 'object' then 'headers'
+      when j.attempt not between num_nonnulls(j.lease_until) and 2147483646 then 'attempt'
+      when j.token < 0 then 'token'
+      when j.keep_done < '0' then 'keep_done'
+      when not isfinite(j.enqueued_at) then 'enqueued_at'
+      when octet_length(j.group_key) > 1000 then 'group_key'
+      when j.on_dead not in ('run', 'cancel', 'hold', 'declared') then 'on_dead'
+      when j.parent_id = j.id then 'parent_id'
+      when type <> 'job' then null
+      when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
+      when j.turn not between _turn_queued() and _turn_parked_dependency()
+        or j.turn is null and j.group_key is not null
+        or _is_parked(j.turn) and j.run_at <> 'infinity' then 'turn'
+    end;
+    if invalid is not null then
+      raise exception 'field "%" has an invalid value', invalid using errcode = '22023';
+    end if;
+    if num_nonnulls(j.max_attempts, j.visibility_timeout, j.expires_in, j.retry_backoff,
+      j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter) > 0
+    then
+      perform _check_run_options(j.max_attempts, j.visibility_timeout, j.expires_in,
+        j.retry_backoff, j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter);
+    end if;
+  end if;
+
+  case type
+    when 'named_limit' then
+      perform _check_limit_record(given);
+    when 'queue' then
+      q := jsonb_populate_record(q, given);
+      perform _check_queue_name(given ->> 'queue');
+      perform _check_queue_options(given -> 'options');
+      perform (given ->> 'paused_until')::timestamptz;
+      -- The id belongs to the source. Here it may name a queue with other groups.
+      q.id := null;
+      perform _apply_queue_settings(q, q, null, '{}');
+    when 'group_setting' then
+      perform jsonb_populate_record(null::group_setting, given);
+    when 'group_starts' then
+      t := jsonb_populate_record(t, given);
+      perform _require_group_key(t.group_key);
+      if (array_ndims(t.starts) = 1 and 0 < all (t.starts)
+        and (select sum(n) from unnest(t.starts) n) <= unlimited()) is not true
+      then
+        raise exception 'field "starts" must be a list of positive integers'
+          using errcode = '22023', detail = format('Their sum can be at most %s.', unlimited());
+      elsif cardinality(t.started_at) <> cardinality(t.starts) or t.started_at <> array(
+        select u.at from unnest(t.started_at) u (at) where isfinite(u.at) order by u.at)
+      then
+        raise exception 'field "started_at" must have one ascending time for each of "starts"'
+          using errcode = '22023';
+      end if;
+    when 'dead_job' then
+      perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
+        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+    when 'done_job' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
+    when 'link' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::link, given)).outcome, '{acked,dead,cancelled}');
+    when 'external_id' then
+      perform _check_job_option('external_id', given -> 'external_id'),
+        jsonb_populate_record(null::job_external_id, given);
+    when 'dedup_key' then
+      perform jsonb_populate_record(null::dedup, given);
+    when 'error' then
+      perform jsonb_populate_record(null::job_error, given);
+    when 'run_limit' then
+      perform jsonb_populate_record(null::run_limit, given),
+        _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'retention' then
+      perform jsonb_populate_record(null::job_retention, given),
+        _duration_option(given, 'keep_dead', forever => true);
+    when 'failure_hook' then
+      perform jsonb_populate_record(null::failure_hook, given),
+        _follow_up_request(fields -> 'on_failure');
+    when 'step' then
+      perform _check_step_record(fields);
+    when 'step_failure' then
+      f := jsonb_populate_record(f, fields);
+      perform _check_step_name('name', f.name);
+      if f.depth not between 0 and 1000000 or f.attempts not between 1 and 2147483646
+        or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
+      then
+        raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
+    when 'retry_state' then
+      r := jsonb_populate_record(r, given - 'state');
+      -- The upper limit leaves room for adding the job's attempts.
+      if r.failures not between 0 and least(r.retries, 1000000000) then
+        raise exception 'a field of the retry state has an invalid value' using errcode = '22023';
+      end if;
+    when 'unpark' then
+      perform jsonb_populate_record(null::passed_over, given);
+    when 'schedule' then
+      perform _check_schedule_record(fields);
+    when 'subscription' then
+      perform _check_pattern(given ->> 'pattern');
+    else
+      null;
+  end case;
 end
 $$;
 
@@ -1149,6 +1615,79 @@ begin
     limit 1)::integer, n);
 end
 $$;
+
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  copied bigint[],
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  limits text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table(linking => true);
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  limits := _limits_of_queues(queue_ids);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
+  perform _notify_running(unfinished);
+  with live as (
+    delete from job j where j.id = any (unfinished) returning j.id
+  ), dead as (
+    delete from dead_job d where d.id = any (unfinished) returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done)
+  into unfinished, finished;
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_discarded_jobs(finished);
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
+  -- Another queue may have been given a limit after the move was interrupted.
+  perform drop_limit(n.name)
+  from unnest(limits) n (name)
+  where not exists (select from _queues_of_limits(array[n.name]));
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs, schedules and named limits.';
 
 create or replace function _due_in_lane(
   lane bigint,
@@ -2185,6 +2724,280 @@ begin
 end
 $$;
 
+create or replace function _export_records(queue_ids bigint[])
+returns setof text
+language plpgsql
+stable
+set search_path from current
+set timezone = 'UTC'
+set intervalstyle = iso_8601
+set extra_float_digits = 1
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  names constant jsonb := (
+    select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
+  crossing text;
+  described bigint[];
+begin
+  select format('job %s of queue %s waits for job %s of queue %s',
+    l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
+    l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
+  into crossing
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select k.job_id, k.on_id, k.on_id as other_id from link k where k.job_id = x.id
+    union all
+    select k.job_id, k.on_id, k.job_id from link k where k.on_id = x.id and k.on_id > 0
+    offset 0
+  ) l
+  where x.outcome is null and _queue_of_job(l.other_id) <> all (queue_ids)
+  limit 1;
+  if found then
+    raise exception 'cannot export only one of two linked jobs'
+      using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
+  end if;
+
+  described := _with_letter_queues(
+    queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
+  return query
+  select _to_record('named_limit', null, jsonb_build_object(
+    'name', n.name, 'amount', l.amount, 'per', l.per, 'paused_until', l.paused_until,
+    'started_at', s.started_at, 'costs', s.costs))::text
+  from unnest(_limits_of_queues(described)) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral (
+    select array_agg(r.at order by r.at) as started_at, array_agg(r.n order by r.at) as costs
+    from _recent_starts(l.started_at, l.costs, l.span, clock) r
+  ) s
+  order by n.name collate "C";
+
+  return query
+  select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
+    select coalesce(jsonb_object_agg(o.name, o.value), '{}')
+    from queue_option o
+    where o.queue_id = q.id and q.current),
+    'paused', _is_paused(q.id, q.paused),
+    'paused_until', case when q.current and _is_paused(q.id, q.paused)
+      then nullif(_pause_end(q.id), 'infinity') end))::text
+  from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
+  order by q.version;
+
+  return query
+  select _to_record('group_setting', q.name, to_jsonb(s)
+    || jsonb_build_object('paused_until', p.until))::text
+  from (select * from queue v where v.id = any (described) offset 0) q
+  cross join lateral (
+    select * from group_setting k where k.queue_id = q.id and q.current offset 0) s
+  cross join lateral (select case when s.paused_until > clock then s.paused_until end) p (until)
+  where num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval, p.until) > 0
+  order by q.name, s.group_key;
+
+  return query
+  select distinct on (n.id, t.group_key)
+    _to_record('group_starts', names ->> n.id::text, to_jsonb(t) - 'counted_until')::text
+  from unnest(queue_ids) n (id)
+  cross join lateral (select v from queue v where v.id = n.id and v.current offset 0) q (target)
+  cross join lateral (select * from group_throttle k where k.queue_id = n.id offset 0) t
+  cross join lateral _group_limits(q.target, t.group_key, clock) l
+  where l.rate_limit is not null and t.started_at[cardinality(t.starts)] > clock - l.rate_interval
+  order by n.id, t.group_key, t.counted_until desc;
+
+  -- The subqueries sort rows instead of their longer records.
+  return query
+  select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
+    || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
+      else '{}' end
+    || case when j.lease_until <= clock and not _is_refunded(j.id, j.token)
+      then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) x
+    order by x.id
+  ) j
+  order by j.id;
+
+  return query
+  select (_to_record('dead_job', names ->> d.queue_id::text, to_jsonb(d))
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (select * from dead_job r where r.queue_id = q.id offset 0) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress) || _json_field('result', d.result))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from done_job r
+      where r.queue_id = q.id and r.keep_until > clock
+      offset 0
+    ) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('error', null, to_jsonb(e)) || _json_field('details', e.details))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select r.job_id, r.number, r.failed_job_id, r.failed_at, r.attempt, r.worker, r.error, r.details
+    from job_error r
+    where r.job_id = x.id
+    union all
+    select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
+      j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
+    from job j
+    where j.id = x.id and j.lease_until <= clock and not _is_refunded(j.id, j.token)
+    offset 0
+  ) e
+  order by e.job_id, e.number;
+
+  return query
+  select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('retention', null, to_jsonb(r) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('failure_hook', null, to_jsonb(h) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+  where x.outcome is distinct from 'acked'
+  order by h.job_id;
+
+  return query
+  select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  left join lateral (
+    select jsonb_build_object(
+      'signals', k.signals, 'sleep', nullif(k.sleep, false),
+      'abandoned', nullif(k.abandoned, false)) as fields
+    from job_wait k
+    where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
+    offset 0) w on true
+  order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
+
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
+
+  -- A dead letter brings the links of the job that died.
+  return query
+  with recursive waiting (id) as (
+    select x.id from _exported_jobs(queue_ids, clock) x where x.outcome is distinct from 'acked'
+    union
+    select l.on_id
+    from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
+    where _is_letter_link(l.child, l.outcome)
+  )
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+    || _json_field('result', l.result))::text
+  from waiting w
+  cross join lateral (select * from link k where k.job_id = w.id offset 0) l
+  order by l.job_id, l.on_id;
+
+  return query
+  select _to_record('dedup_key', q.name, to_jsonb(d) - 'sweep_at')::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from dedup k where k.queue_id = q.id and q.current offset 0) d
+  where d.until > clock or exists (select from job j where j.id = d.job_id offset 0)
+  order by q.name, d.key;
+
+  -- An external id can name a job through one of its predecessors; see _external_id_holder.
+  return query
+  with recursive named (id, holder_id) as (
+    select x.id, x.id from _exported_jobs(queue_ids, clock) x
+    union
+    select e.failed_job_id, n.holder_id
+    from named n, lateral (select * from job_error r where r.job_id = n.id offset 0) e
+    where e.failed_job_id <> e.job_id
+  ), candidate as materialized (
+    select distinct x.queue_id, x.external_id, n.holder_id
+    from named n, lateral (select * from job_external_id r where r.job_id = n.id offset 0) x
+    where x.queue_id = any (queue_ids)
+  )
+  select _to_record('external_id', q.name,
+    jsonb_build_object('external_id', c.external_id, 'job_id', c.holder_id))::text
+  from candidate c
+  cross join lateral (select * from queue v where v.id = c.queue_id and v.current offset 0) q
+  where _external_id_holder(c.queue_id, c.external_id) = c.holder_id
+    and exists (
+      select from job_external_id f
+      where (f.external_id, f.queue_id, f.number) = (c.external_id, c.queue_id, 1)
+      offset 0)
+  order by q.name, c.external_id;
+
+  return query
+  select _to_record('unpark', q.name, to_jsonb(p))::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
+  order by q.name, p.group_key, p.job_id;
+
+  if _is_moving() then
+    return;
+  end if;
+  return query
+  select (_to_record('schedule', (s.stored).queue, to_jsonb(s.stored)
+      - '{times,changed_at,tick_at,due_at,last_error}'::text[]
+      || jsonb_build_object(
+        'every', _fixed_interval((s.stored).every),
+        'paused', (s.stored).paused and not _is_paused_by_import(s.stored)))
+    || _json_field('payload', (s.stored).payload) || _json_field('headers', (s.stored).headers)
+    || _json_field('options', s.options))::text
+  from _exported_schedules(queue_ids) s
+  order by (s.stored).name;
+
+  return query
+  select _to_record('subscription', names ->> s.queue_id::text, to_jsonb(s) - 'created_at')::text
+  from unnest(queue_ids) q (id)
+  cross join lateral (select * from subscription k where k.queue_id = q.id offset 0) s
+  order by s.queue_id, s.pattern;
+end
+$$;
+
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -2986,6 +3799,48 @@ $$;
 
 comment on function _idle_capacity is 'Private: returns the option idle_capacity of settle_and_claim as an array.';
 
+create or replace function _import_limits()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  given record;
+begin
+  for given in
+    select l.line, r.name, r.amount, r.per, u.started_at, u.costs,
+      (l.fields ->> 'paused_until')::timestamptz as until
+    from import_line l, jsonb_populate_record(null::named_limit, l.fields) r,
+      jsonb_populate_record(null::limit_usage, l.fields) u
+    where l.type = 'named_limit'
+    order by r.name
+  loop
+    continue when not create_limit(given.name, given.amount, given.per);
+    insert into limit_pause select given.name, given.until where given.until > clock;
+    continue when given.costs is null;
+    perform pg_advisory_xact_lock(_named_limit_lock_key(given.name));
+    -- drop_limit can leave a row of an earlier limit with this name.
+    delete from limit_usage u where u.name = given.name;
+    insert into limit_usage (name, seq, started_at, costs, line)
+    select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
+      given.costs, '{}';
+  end loop;
+exception when invalid_parameter_value then
+  declare
+    detail text;
+    hint text;
+  begin
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception 'line %: %', given.line, sqlerrm
+      using errcode = '22023', detail = detail, hint = hint;
+  end;
+end
+$$;
+
+comment on function _import_limits is 'Private: creates the missing named limits of an import, with their pauses and starts.';
+
 create or replace function _insert_new_batch(
   target queue,
   shared job_request,
@@ -3742,6 +4597,69 @@ $$;
 
 comment on function _limited_until is 'Private: returns when rate_limit, max_running and a queue''s named limits next allow a start, if no lease is settled or renewed. It is null or in the past if they allow one now.';
 
+create or replace function _limits_of_queues(queue_ids bigint[])
+returns text[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select distinct unnest(l.names) collate "C"
+    from unnest(queue_ids) n (id)
+    -- A drop leaves the options that were locked.
+    cross join lateral (select from queue v where v.id = n.id and v.current offset 0) q
+    cross join lateral (select * from _queue_limits(n.id) offset 0) l (names)
+    order by 1);
+end
+$$;
+
+comment on function _limits_of_queues is 'Private: returns the sorted names of the named limits that any of the queues uses.';
+
+create or replace function _lock_for_move(queue_ids bigint[])
+returns table (job_id bigint, digest bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  digests bigint[];
+begin
+  perform from schedule s
+  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
+  order by s.name
+  for update;
+  with dead as (
+    select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
+    from dead_job d
+    where d.queue_id = any (queue_ids)
+    order by d.id
+    for update
+  ), live as (
+    select j.id, _job_digest(
+      j.id, j.enqueued_at, j.dedup_key, coalesce(j.resume_at, j.run_at), j.headers, j.payload)
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j
+  )
+  select array_agg(u.id), array_agg(u.hash) into ids, digests
+  from (table dead union all table live) u (id, hash);
+  perform from named_limit l
+  where l.name = any (_limits_of_queues(queue_ids) collate "C")
+  order by l.name
+  for update;
+  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
+end
+$$;
+
+comment on function _lock_for_move is 'Private: locks the schedules, the live and dead jobs and the named limits of queues, and returns the jobs.';
+
 create or replace function _lock_limit_usage(target queue)
 returns throttle
 language plpgsql
@@ -4205,6 +5123,7 @@ begin
     '_cause_kept_until(bigint)',
     '_charge_limits(bigint,text[],bigint[],bigint,timestamp with time zone)',
     '_check_costs(bigint,jsonb[],boolean)',
+    '_check_limit_record(jsonb)',
     '_check_period(text,interval)',
     '_check_schedule_owner(schedule_declaration,jsonb)',
     '_check_schedule_record(jsonb)',
@@ -4257,6 +5176,7 @@ begin
     '_history_partitions()',
     '_holders_in_group(bigint,text,timestamp with time zone)',
     '_idle_capacity(jsonb,text[])',
+    '_import_limits()',
     '_import_pause_note()',
     '_import_schedule_records()',
     '_index_history(regclass)',
@@ -4286,6 +5206,7 @@ begin
     '_limit_findings()',
     '_limit_state(text,timestamp with time zone)',
     '_limit_waits(bigint,text[],bigint,timestamp with time zone,timestamp with time zone)',
+    '_limits_of_queues(bigint[])',
     '_link_dependencies(bigint[],bigint[])',
     '_link_predecessor(bigint,bigint,job_request)',
     '_lock_and_cancel_batch(jsonb,bigint[],boolean,boolean)',
@@ -4388,6 +5309,7 @@ begin
     '_valid_places(limit_place[],timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
+    '_warn_of_missing_limits(bigint[])',
     '_window_has_ended(bigint,text)',
     '_with_letter_queues(bigint[])',
     '_with_postponed_side_rows(bigint[])',
@@ -4740,6 +5662,63 @@ begin
   where j.id = any (job_ids)
   -- An import can bring a job back with an earlier token.
   on conflict do nothing;
+end
+$$;
+
+create or replace function _record_fields(type text, out known text[], out required text[])
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  select t.added || array_agg(a.attname::text),
+    t.added || array_agg(a.attname::text) filter (where a.attnotnull)
+  into known, required
+  from (
+    values
+      ('header', null::regclass, '{format,version}'::text[]),
+      ('named_limit', 'named_limit', '{name}'),
+      ('queue', 'queue', '{queue,options}'),
+      ('group_setting', 'group_setting', '{queue}'),
+      ('group_starts', null, '{queue,group_key,started_at,starts}'),
+      ('job', 'job', '{queue,priority}'),
+      ('dead_job', 'dead_job', '{queue}'),
+      ('done_job', 'done_job', '{queue}'),
+      ('error', 'job_error', '{}'),
+      ('run_limit', null, '{job_id,max_run_time}'),
+      ('retention', null, '{job_id,keep_dead}'),
+      ('failure_hook', 'failure_hook', '{}'),
+      ('step', 'job_step', '{name}'),
+      ('step_failure', 'step_failure', '{name}'),
+      ('retry_state', 'retry_state', '{}'),
+      ('link', 'link', '{}'),
+      ('dedup_key', 'dedup', '{queue}'),
+      ('external_id', null, '{queue,external_id,job_id}'),
+      ('unpark', 'passed_over', '{queue}'),
+      ('schedule', null, '{name,queue,misfire,overlap,priority,payload,paused}'),
+      ('subscription', null, '{queue,pattern}'),
+      ('end', null, '{records,omitted}')
+  ) t (name, relation, added)
+  left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
+    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at', 'bytes')
+  where t.name = type
+  group by t.added;
+  if not found then
+    raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'named_limit' then
+    known := known || '{paused_until,started_at,costs}'::text[];  -- from other tables
+  elsif type = 'queue' then
+    -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
+    known := known || '{retry_limit_given,paused_until}'::text[];
+  elsif type = 'step' then
+    known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
+  elsif type = 'schedule' then
+    known := array(
+      select a.attname::text from pg_attribute a
+      where a.attrelid = 'schedule'::regclass and a.attnum > 0 and not a.attisdropped
+        and a.attname not in ('times', 'changed_at', 'tick_at', 'due_at', 'last_error')
+    ) || 'options'::text;
+  end if;
 end
 $$;
 
@@ -6814,6 +7793,35 @@ $$;
 
 comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
 
+create or replace function _warn_of_missing_limits(existing bigint[])
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  lacking record;
+begin
+  for lacking in
+    select l.fields ->> 'queue' as queue, string_agg(distinct n.name, ', ') as names
+    from import_line l
+    cross join _imported_id((l.fields ->> 'id')::bigint, 'queue') q (id)
+    cross join jsonb_array_elements_text(nullif(l.fields #> '{options,limits}', 'null')) n (name)
+    where l.type = 'queue' and q.id = any (existing)
+      and n.name <> all (_limits_of_queues(array[q.id]))
+    group by 1
+    order by 1
+  loop
+    raise warning 'queue "%" lacks named limits that it has in the export: %',
+      lacking.queue, lacking.names
+      using errcode = '01JQ1',
+        hint = 'The imported jobs run without them. Set the option limits with alter_queue.';
+  end loop;
+end
+$$;
+
+comment on function _warn_of_missing_limits is 'Private: warns of each existing queue that lacks a named limit which it has in the import.';
+
 create or replace function alter_group_limits(
   queue text,
   group_key text,
@@ -7992,6 +9000,25 @@ Example:
   -- paused | queue "emails" is paused
 $comment$;
 
+comment on function export_jobs is $comment$
+Returns queues with their jobs, schedules and subscriptions, as lines of JSON for `import_jobs`.
+
+All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
+letters of the named queues is exported too. The other dead-letter queues, and the queues that an
+`on_failure` names, are exported without their jobs. The named limits of all these queues are
+included, with their pauses and recent starts.
+
+Arguments:
+  queues: The names of the queues. Null exports all queues.
+  options: Reserved. Any key raises JQ005.
+
+Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported, or
+if a queue that holds the dead letters also has other jobs and is not named.
+
+Example:
+  select * from pgq_sql.export_jobs(queues => array['emails']);
+$comment$;
+
 create or replace function fail_step(
   job_id bigint,
   token bigint,
@@ -8215,6 +9242,47 @@ begin
   end if;
 end
 $$;
+
+comment on function import_jobs is $comment$
+Imports the lines of `export_jobs`.
+
+Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
+their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
+
+Missing named limits are created with their pauses and recent starts, and existing ones are not
+changed. The call warns if an existing queue lacks a named limit that it has in the export.
+
+Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
+unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
+call names the latter in a warning. An existing schedule is not changed.
+
+In an existing queue, ready jobs follow the backlog, but groups are ordered by the original run
+times. A dead or done job loses a dedup window or external id that is in use. Changes to queue
+settings wait from the last line until the commit.
+
+A job is identified by its id in the export, `enqueued_at`, payload and headers. It is skipped if an
+earlier import has added it to the queue, unless `purge_queue` has deleted that copy. It is also
+skipped if the queue still has the original, unless that has been cancelled since the export, or if
+its external id names its dead letter. A live or dead job whose tree or dependencies include an
+imported job is never skipped, but its copy has no external id or dedup key.
+
+The call with the last line returns a count for each record type, for `existing_queue`, for
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
+
+Arguments:
+  lines: The next lines of the export, in order. They can be divided among any number of calls in
+    one transaction, which cannot commit without the last line.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
+in use, a queue has another policy, or a schedule exists for another queue; JQ005; 25001 above READ
+COMMITTED.
+
+Example:
+  create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
+  select pgq_sql.purge_queue('emails');
+  select * from pgq_sql.import_jobs(lines => (select lines from backup));
+$comment$;
 
 create or replace function largest_groups(
   queue text,

@@ -1,9 +1,9 @@
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
--- Locks:  as _lock_queue_table, _import_external_ids, _import_keys, _import_live_jobs and
---         _import_schedule_records.
--- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids, _import_keys and
---         _import_schedule_records.
+-- Locks:  as _import_limits, _lock_queue_table, _import_external_ids, _import_keys,
+--         _import_live_jobs and _import_schedule_records.
+-- Raises: as _check_import, _import_limits, _import_queues, _import_groups, _import_external_ids,
+--         _import_keys and _import_schedule_records.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -20,6 +20,8 @@ declare
   skipped bigint;
 begin
   perform _check_import();
+  -- A deployment also creates its limits before it locks the queues.
+  perform _import_limits();
   -- A concurrent import of the same jobs must have ended before this one looks for them.
   perform _lock_queue_table();
   skipped := _skip_stored_jobs();
@@ -34,6 +36,7 @@ begin
   group by u.id
   order by u.id;
   existing := _import_queues();
+  perform _warn_of_missing_limits(existing);
   perform _import_groups(existing);
   perform _import_external_ids();
   perform _import_keys();

@@ -38,7 +38,7 @@ begin
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
       ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
-      ('retry_state', '{job_id}'), ('schedule', '{name}')
+      ('retry_state', '{job_id}'), ('schedule', '{name}'), ('named_limit', '{name}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -68,6 +68,11 @@ begin
   select v.line, 'no queue record matches dead_letter_queue_id'
   from versions v
   where v.dead_letter_queue_id not in (select o.id from versions o)
+  union all
+  select l.line, format('no named_limit record matches the limit %s', n.name)
+  from import_line l, jsonb_path_query(l.fields, '$.options.limits[*] ? (@ != null)') n (name)
+  where l.type = 'queue'
+    and n.name not in (select o.fields -> 'name' from import_line o where o.type = 'named_limit')
   union all
   select l.line, 'no queue record matches its queue and settings'
   from import_line l

@@ -55,6 +55,8 @@ begin
   end if;
 
   case type
+    when 'named_limit' then
+      perform _check_limit_record(given);
     when 'queue' then
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');

@@ -1,7 +1,9 @@
--- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
+-- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs, schedules and
+-- named limits.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; as _lock_for_move, _delete_side_rows and _drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows, _drop_queue and
+--         drop_limit.
 -- Raises: as _lock_queue_table and _drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
@@ -20,11 +22,13 @@ set search_path from current
 as $$
 declare
   names text[];
+  limits text[];
   unfinished bigint[];
   finished bigint[];
 begin
   perform _lock_queue_table(linking => true);
   names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  limits := _limits_of_queues(queue_ids);
   perform _delete_moved_schedules(names);
   perform pg_advisory_xact_lock(_lane_lock_key(l.id))
   from lane l
@@ -66,6 +70,10 @@ begin
     order by j.id
     for update of j), 'queue dropped');
   perform _drop_queue(_find_queue(n), force => false) from unnest(names) n;
+  -- Another queue may have been given a limit after the move was interrupted.
+  perform drop_limit(n.name)
+  from unnest(limits) n (name)
+  where not exists (select from _queues_of_limits(array[n.name]));
   return query
   select cardinality(unfinished)::bigint, count(*)
   from dead_job d

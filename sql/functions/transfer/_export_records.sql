@@ -50,6 +50,18 @@ begin
   described := _with_letter_queues(
     queue_ids || case when not _is_moving() then _follow_up_queues(queue_ids, clock) end);
   return query
+  select _to_record('named_limit', null, jsonb_build_object(
+    'name', n.name, 'amount', l.amount, 'per', l.per, 'paused_until', l.paused_until,
+    'started_at', s.started_at, 'costs', s.costs))::text
+  from unnest(_limits_of_queues(described)) n (name)
+  cross join lateral _limit_state(n.name, clock) l
+  cross join lateral (
+    select array_agg(r.at order by r.at) as started_at, array_agg(r.n order by r.at) as costs
+    from _recent_starts(l.started_at, l.costs, l.span, clock) r
+  ) s
+  order by n.name collate "C";
+
+  return query
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o

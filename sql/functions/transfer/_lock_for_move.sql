@@ -1,7 +1,8 @@
--- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
+-- _lock_for_move: locks the schedules, the live and dead jobs and the named limits of queues, and
+-- returns the jobs.
 --
--- Locks:  the rows of schedule, dead_job and job.
--- Notes:  A tick that fired after this call would be missing from the copy.
+-- Locks:  the rows of schedule, dead_job, job and named_limit.
+-- Notes:  A tick, or a change or pause of a limit, after this call would be missing from the copy.
 --         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
 returns table (job_id bigint, digest bigint)
@@ -33,6 +34,10 @@ begin
   )
   select array_agg(u.id), array_agg(u.hash) into ids, digests
   from (table dead union all table live) u (id, hash);
+  perform from named_limit l
+  where l.name = any (_limits_of_queues(queue_ids) collate "C")
+  order by l.name
+  for update;
   return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;

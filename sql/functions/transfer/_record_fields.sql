@@ -14,6 +14,7 @@ begin
   from (
     values
       ('header', null::regclass, '{format,version}'::text[]),
+      ('named_limit', 'named_limit', '{name}'),
       ('queue', 'queue', '{queue,options}'),
       ('group_setting', 'group_setting', '{queue}'),
       ('group_starts', null, '{queue,group_key,started_at,starts}'),
@@ -41,6 +42,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'named_limit' then
+    known := known || '{paused_until,started_at,costs}'::text[];  -- from other tables
   elsif type = 'queue' then
     -- paused_until is in another table. Only releases before 0013 write retry_limit_given.
     known := known || '{retry_limit_given,paused_until}'::text[];

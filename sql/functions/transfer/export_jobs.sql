@@ -35,7 +35,8 @@ Returns queues with their jobs, schedules and subscriptions, as lines of JSON fo
 
 All lines come from one snapshot, and include the live, dead and done jobs. A queue that holds dead
 letters of the named queues is exported too. The other dead-letter queues, and the queues that an
-`on_failure` names, are exported without their jobs.
+`on_failure` names, are exported without their jobs. The named limits of all these queues are
+included, with their pauses and recent starts.
 
 Arguments:
   queues: The names of the queues. Null exports all queues.

@@ -86,6 +86,9 @@ Imports the lines of `export_jobs`.
 Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
 their groups. Errors, steps, links, keys and the deadlines of waits are preserved.
 
+Missing named limits are created with their pauses and recent starts, and existing ones are not
+changed. The call warns if an existing queue lacks a named limit that it has in the export.
+
 Missing subscriptions and schedules are added. A new schedule is paused until `resume_schedule` or,
 unless it was paused in the source, the next call of `schedule` or `declare_schedules` for it. The
 call names the latter in a warning. An existing schedule is not changed.
