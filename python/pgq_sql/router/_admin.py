@@ -68,13 +68,23 @@ def add_shard(dsn: str, shard_dsn: str, *, replace: bool = False, schema: str = 
         return _add(conn, shard_dsn, schema, replace=replace)
 
 
-def place(dsn: str, queue: str, shard: int, *, force: bool = False, schema: str = SCHEMA) -> bool:
+def place(
+    dsn: str,
+    queue: str,
+    shard: int,
+    *,
+    force: bool = False,
+    limit: bool = False,
+    schema: str = SCHEMA,
+) -> bool:
     """Route a queue name to a shard, and return whether its route changed.
 
-    A queue that exists on its current shard requires `force`, which leaves its jobs there.
+    With `limit`, the name is that of a named limit. A queue or limit that exists on its current
+    shard requires `force`, which leaves it there.
     """
     with _router(dsn, schema) as conn:
-        call = "select place_queue(%s, %s::integer, %s)"
+        function = sql.Identifier("place_limit" if limit else "place_queue")
+        call = sql.SQL("select {}(%s, %s::integer, %s)").format(function)
         return conn.execute(call, [queue, shard, force]).fetchone() == (True,)
 
 

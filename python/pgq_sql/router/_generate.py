@@ -54,7 +54,7 @@ def _definitions(catalog: Catalog, schema: str) -> Iterator[str]:
     yield "create extension if not exists plproxy schema pg_catalog;"
     yield f"create schema if not exists {quoted};"
     yield set_path(schema)
-    yield from map(_source, ("tables", "connections", "routing", "shards", "topics"))
+    yield from map(_source, ("tables", "connections", "routing", "limits", "shards", "topics"))
     for name, columns in catalog.types.items():
         create = f"create type {name} as ({_declare(columns)})"
         yield f"do $$ begin {create}; exception when duplicate_object then end $$;\n"
@@ -177,6 +177,8 @@ def _merge(function: Function, columns: Columns, route: Merge) -> str:
 def _return(function: Function, columns: Columns, query: str) -> str:
     if function.returns_set:
         return f"return query {query}"
+    if function.result == "void":
+        return f"perform {query.removeprefix('select ')}"
     if function.outputs:
         return f"{query} into {', '.join(name for name, _ in columns)}"
     if columns:

@@ -1,6 +1,6 @@
 """The routes that the SQL function `_interface()` names for the public functions and views.
 
-Expressions use the helpers in sql/routing.sql.
+Expressions use the helpers in sql/routing.sql and sql/limits.sql.
 """
 
 from __future__ import annotations
@@ -58,6 +58,7 @@ def _each(names: str, route: Route) -> dict[str, Route]:
 
 
 _FILTER_QUEUE = "filter ->> 'queue'"
+_ROUTED_LIMITS = "where _placed_on(_limit_key(r.name)) = s.number"
 
 _STANDARD: dict[str, Route] = {
     "queue": One("_route_queue(queue)"),
@@ -71,7 +72,11 @@ _STANDARD: dict[str, Route] = {
 
 # The functions whose route is `custom`.
 _CUSTOM: dict[str, Route] = {
-    **_each("create_queue alter_queue", One("_route_all(array[queue, dead_letter_queue], null)")),
+    **_each(
+        "create_queue alter_queue", One("_route_queue_settings(queue, dead_letter_queue, options)")
+    ),
+    **_each("create_limit set_limit", One("_route_new_limit(name)")),
+    **_each("drop_limit pause_limit", One("_route_limit(name)")),
     **_each("redrive discard_dead", One("_route_all(array[queue], dead_ids)")),
     **_each("enqueue enqueue_many", One("_route_enqueue(queue, parent_id, depends_on, options)")),
     "enqueue_tree": One("_route_tree(tree)"),
@@ -94,6 +99,7 @@ _CUSTOM: dict[str, Route] = {
     "count_retrying_by_error": Merge("order by r.count desc, r.job_id desc", queue=_FILTER_QUEUE),
     "count_substates": Merge('order by r.queue collate "C"', queue="queue"),
     "estimate_jobs": Merge(""),
+    "list_limits": Merge(f'{_ROUTED_LIMITS} order by r.name collate "C"'),
     "list_workers": Merge("order by r.worker, r.first_seen_at", queue="queue"),
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "queue_metrics": Merge('order by r.queue collate "C", r.dropped'),
@@ -109,6 +115,7 @@ _CUSTOM: dict[str, Route] = {
     "child_counts": Body("child_counts"),
     "doctor": Body("doctor"),
     "grant_access": Body("grant_access"),
+    "pause_limits": Body("pause_limits"),
     "preview_cancel": Body("preview_cancel"),
     "publish": Body("publish"),
     "queue_series": Body("queue_series"),
@@ -117,10 +124,12 @@ _CUSTOM: dict[str, Route] = {
     "schedule": Body("schedule"),
 }
 
-# A listed queue must be one that calls can reach. doctor() reports the others.
-_CUSTOM_VIEWS = dict.fromkeys(
-    ("queue_options", "queues"), Merge("where _placed_on(r.queue) = s.number")
-) | {"remote_subscriptions": Merge("group by r.pattern, r.shard")}
+# A listed queue or limit must be one that calls can reach. doctor() reports the others.
+_CUSTOM_VIEWS: dict[str, Merge] = {
+    **dict.fromkeys(("queue_options", "queues"), Merge("where _placed_on(r.queue) = s.number")),
+    "named_limits": Merge(_ROUTED_LIMITS),
+    "remote_subscriptions": Merge("group by r.pattern, r.shard"),
+}
 
 FUNCTIONS = {
     name: _CUSTOM[name] if function.route == "custom" else _STANDARD[function.route]

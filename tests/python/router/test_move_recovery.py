@@ -109,6 +109,29 @@ def test_recovery_after_a_kill_before_each_commit(cluster):
     assert router.recover(cluster.dsn) == []
 
 
+def test_recovery_leaves_a_limit_on_the_shard_of_its_queue(cluster):
+    limits = "select name, used, paused from pgq_sql.named_limits"
+
+    def rows(dsn, query):
+        with psycopg.connect(dsn) as conn:
+            return conn.execute(query).fetchall()
+
+    rows(cluster.dsn, "select pgq_sql.set_limit('calls', 9, '1 day')")
+    cluster.place("q", 0, options={"limits": ["calls"]})
+    with Client(cluster.shards[0]) as old:
+        old.enqueue("q")
+        old.pop("q")
+    rows(cluster.dsn, "select pgq_sql.pause_limit('calls')")
+    for step, home in [(change_of_route(cluster), 0), (deletion_on(cluster, 0), 1)]:
+        with killed_at(step), pytest.raises(Killed):
+            router.move(cluster.dsn, ["q"], 1)
+        assert rows(cluster.dsn, limits) == rows(cluster.shards[1 - home], limits)
+        assert not rows(cluster.dsn, "select from pgq_sql.doctor() where finding ~ 'misplaced'")
+        assert [each.shard for each in router.recover(cluster.dsn)] == [home]
+        assert rows(cluster.dsn, limits) == [("calls", 1, True)]
+        assert rows(cluster.shards[1 - home], limits) == []
+
+
 def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster):
     fill(cluster)
     with killed_at(deletion_on(cluster, 1)), pytest.raises(Killed):

@@ -13,7 +13,8 @@ from pgq_sql.router._generate import generate
 from pgq_sql.router._routes import FUNCTIONS, VIEWS, Rejected
 from support.guards import assert_lists
 
-# Queues a, b and c are on shards 0, 1 and 2. @n is the id of the nth job that a call returned.
+# Queues a, b and c are on shards 0, 1 and 2, and limits la and lc with queues a and c.
+# @n is the id of the nth job that a call returned.
 # Jobs are added in shard order, so that both sides sort them alike.
 CALLS = """
 create_queue('a', keep_done => '1 day', options => '{"max_backlog": 100}')
@@ -141,6 +142,31 @@ pause_group('b', 'h', '2100-01-01')
 pause_group('missing', 'h')
 group_settings order by 1
 resume_group('b', 'h')
+create_limit('la', 5, '1 day 2 hours')
+create_limit('la', 6, '1 day')
+create_limit(null, 6, '1 day')
+set_limit('lc', 7, '1 minute')
+set_limit('lc', 0, '1 minute')
+set_limit('a b', 1, '1 minute')
+alter_queue('c', options => '{"limits": ["lc"]}')
+alter_queue('c', options => '{"limits": ["missing"]}')
+alter_queue('c', options => '{"limits": "la"}')
+alter_queue('c', options => '{"limits": [null, 1, ["la"]]}')
+pause_limit('lc', '1 hour')
+pause_limit('missing')
+pause_limits('{lc,la}')
+pause_limits('{lc,la}')
+pause_limits('{lc,null}')
+pause_limits('{lc,missing}', '0')
+pause_limits('{}')
+pause_limits(null)
+list_limits()
+pause_limits('{la,lc}', '0')
+named_limits order by 1
+drop_limit('lc')
+alter_queue('c', options => '{"limits": []}')
+drop_limit('lc')
+drop_limit('lc')
 redrive(array[@3], dry_run => true)
 redrive(queue => 'b', dry_run => true)
 redrive()
@@ -236,6 +262,7 @@ def run(conn, call, ids):
 def test_calls_match_one_server(cluster, conn, connect):
     for queue, shard in {"b": 1, "c": 2, "c.dead": 2}.items():
         router.place(cluster.dsn, queue, shard)
+    router.place(cluster.dsn, "lc", 2, limit=True)
     shard = connect(cluster.shards[1])
     for setting in (
         "datestyle = sql, dmy",

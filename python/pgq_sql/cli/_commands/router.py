@@ -73,10 +73,14 @@ def place(
     force: Annotated[
         bool, typer.Option("--force", help="Leave an existing queue and its jobs on the old shard.")
     ] = False,
+    limit: Annotated[
+        bool, typer.Option("--limit", help="QUEUE is the name of a named limit.")
+    ] = False,
 ) -> Result:
-    """Choose the shard of a queue before creating it."""
-    router.place(ctx.dsn, queue, shard, force=force, schema=ctx.schema)
-    return Result({"queue": queue, "shard": shard}, f'queue "{queue}" is routed to shard {shard}')
+    """Choose the shard of a queue or named limit before creating it."""
+    router.place(ctx.dsn, queue, shard, force=force, limit=limit, schema=ctx.schema)
+    kind = "limit" if limit else "queue"
+    return Result({kind: queue, "shard": shard}, f'{kind} "{queue}" is routed to shard {shard}')
 
 
 @group.command()

@@ -147,8 +147,9 @@ exception when invalid_parameter_value then
 end
 $$;
 
--- _add_shard: records a shard's address. For a new shard, places its queues and repeats the grants.
--- A new address must have the queues of the old one, which can be checked only while that answers.
+-- _add_shard: records a shard's address. For a new shard, places its queues and limits, and repeats
+-- the grants. A new address must have the queues of the old one, which can be checked only while
+-- that answers.
 create or replace function _add_shard(added integer, address text, login text, replace boolean)
 returns void
 language plpgsql
@@ -202,6 +203,7 @@ begin
       using errcode = 'JQ004', detail = conflict, hint = 'Drop one of the two queues.';
   end if;
   perform place_queue(n, added, force => true) from unnest(names) n;
+  perform _place_limits_of(added);
   perform _grant_on_shard(added, r.rolname, c.capability)
   from pg_roles r, unnest(_capabilities_of(r.oid)) c (capability);
 end

@@ -23,7 +23,7 @@ create table if not exists owner_login (
   credentials text not null
 );
 
--- A queue without a row is on shard 0.
+-- A queue or named limit without a row is on shard 0. The row of a limit has its _limit_key.
 create table if not exists placement (
   queue text collate "C" primary key,
   shard integer not null references shard

@@ -40,6 +40,15 @@ begin
         'select %I.place_queue(%L, %s);', current_schema(), q.queue, target.shard)
     from _on_queues(target.shard, true) q
     where _placed_on(q.queue) <> target.shard and q.queue <> all (moving);
+    -- A shard of an earlier release may lack the view.
+    continue when target.schema_version < schema_version();
+    return query
+    select 'warning', 'misplaced limit', l.name,
+      format('it exists on %s but is routed to shard %s', target.label, p.shard),
+      format('If both shards have it, each grants the whole amount, so drop one copy. To keep this '
+        'one, then run: pgq router place --limit %s %s', l.name, target.shard)
+    from _on_named_limits(target.shard, true) l, _placed_on(_limit_key(l.name)) p (shard)
+    where p.shard <> target.shard and not l.queues && moving;
   end loop;
   return query
   select 'warning', 'duplicate schedule', r.name,
