@@ -46,6 +46,7 @@ PATHS = {
     "ungrouped batch": f"not {_GROUPED} and {_ran('_choose_batch')}",
     "group limits": f"{_GROUPED} and {_ran('_next_within_limits')}",
     "queue limits": _within("_claim_under_limits"),
+    "named limits": _ran("_admit_candidates"),
     "plain with dependencies": f"{_PLAIN} and {_EVALUATED}",
     "groups with dependencies": f"{_GROUPED} and {_EVALUATED}",
     "run limit": "exists (select from run_limit r where r.job_id = new.id and r.token = new.token)",

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Literal
+
+from harness.oracles.limit_model import SECOND, Costs, Limits, may_fit, must_fit
 
 if TYPE_CHECKING:
     from harness.oracles.queue_kinds import Kind
@@ -28,6 +30,7 @@ class Job:
     depends_on: int | None = None
     suspect: bool = False
     """A claim may release a suspect with a random delay, so its due time and token are unknown."""
+    costs: Costs = field(default_factory=dict[str, int])
 
     def state(self, now: float) -> str:
         if self.ended:
@@ -53,10 +56,14 @@ def live(jobs: Jobs) -> dict[int, Job]:
     return {job_id: job for job_id, job in jobs.items() if job and not job.ended}
 
 
+def microseconds(minutes: float) -> int:
+    return round(minutes * 60 * SECOND)
+
+
 def check_claim(
-    kind: Kind, jobs: Jobs, now: float, function: str, n: int, claimed: list[int]
+    kind: Kind, jobs: Jobs, limits: Limits, now: float, function: str, n: int, claimed: list[int]
 ) -> None:
-    """Checks the ids that a claim of n jobs returned. `jobs` is the state before the claim."""
+    """Checks the ids that a claim of n jobs returned. `jobs` and `limits` precede the claim."""
     unfinished = live(jobs)
     running = [job for job in unfinished.values() if job.lease_until is not None]
     batch = function == "claim_group"
@@ -77,6 +84,12 @@ def check_claim(
     available = sum(not unfinished[i].suspect for line in lines.values() for i in line)
     # A claim in rounds may end with fewer jobs than it could have taken, but not with none.
     least = min(most, available, 1 if kind.has_groups else n)
+    clock, costs = microseconds(now), [unfinished[job_id].costs for job_id in claimed]
+    assert may_fit(limits, clock, costs) == len(claimed), f"above {limits}: {context}"
+    # The model has no order among groups, so the claim may have stopped at any job that is left.
+    left = [unfinished[i].costs for line in lines.values() for i in line if i not in claimed]
+    if any(must_fit(limits, clock, [*costs, one]) <= len(claimed) for one in left):
+        least = 0
     assert least <= len(claimed) <= most, f"expected {least} to {most} jobs: {context}"
 
 

@@ -32,6 +32,8 @@ class Kind:
     group_order: str = "fifo"
     own_limits: Mapping[str, int] = field(default_factory=dict)
     """The groups that have their own `group_limit`."""
+    named_limits: Mapping[str, int] = field(default_factory=dict)
+    """The initial amount of each named limit."""
 
     @property
     def has_groups(self) -> bool:
@@ -39,11 +41,16 @@ class Kind:
 
     @property
     def jobs_interact(self) -> bool:
-        """Whether a call may park, unpark or postpone other jobs than those that it names."""
+        """Whether a call may park, unpark, postpone or delay jobs that it does not name."""
         # A suspect has had two expired leases and has an attempt left.
-        return self.has_groups or self.dependencies or self.max_attempts > 2
+        has_suspects = self.max_attempts > 2
+        return self.has_groups or self.dependencies or has_suspects or bool(self.named_limits)
 
 
+TOKENS = (2, 0, 3, 7, None, 4, 0)
+"""Under named limits, successive jobs have these costs. None omits the cost."""
+
+_AMOUNTS = {"requests": 4, "tokens": 5}
 _GROUPS = ("a", "a", "b", None)
 
 KINDS = {
@@ -84,5 +91,19 @@ KINDS = {
         groups=_GROUPS,
         max_running=3,
         own_limits={"a": 2},
+    ),
+    # The first three jobs use all tokens, and the fourth is oversized.
+    "named limits": Kind(
+        "enqueue, enqueue, enqueue, enqueue, enqueue, claim 2, claim 3, wait 2, claim 3",
+        claims=("claim", "settle_and_claim", "pop"),
+        named_limits=_AMOUNTS,
+    ),
+    "named limits and groups": Kind(
+        "enqueue a, enqueue a, enqueue a, enqueue a, enqueue b, claim_group 5, claim 3",
+        claims=("claim", "claim_group"),
+        groups=_GROUPS,
+        group_limit=2,
+        group_order="round_robin",
+        named_limits=_AMOUNTS,
     ),
 }

@@ -1,7 +1,8 @@
 """A Hypothesis state machine that compares the queue with a model of the job life cycle.
 
 Times are minutes on the test clock, which is advanced only while no transaction is open. Leases
-last 1.5 minutes and delays 0.5 minutes, so no comparison falls on a whole-minute boundary.
+last 1.5 minutes and delays 0.5 minutes, so no comparison falls on a whole-minute boundary. Windows
+and pauses of named limits also end near a half minute.
 
 If the jobs of a kind of queue interact, the model cannot tell which rows a call locks. Such a run
 has one open transaction at a time, and omits the steps of INDEPENDENT_STEPS.
@@ -14,7 +15,7 @@ import math
 import time
 from collections import ChainMap, Counter
 from dataclasses import dataclass, field, replace
-from itertools import count
+from itertools import count, cycle
 from typing import TYPE_CHECKING, Any
 
 import hypothesis
@@ -28,8 +29,9 @@ from hypothesis.stateful import (
 )
 from psycopg.errors import AdminShutdown
 
-from harness.oracles.job_model import Job, Jobs, check_claim, live
-from harness.oracles.queue_kinds import CLAIMS, KINDS, Kind
+from harness.oracles.job_model import Job, Jobs, check_claim, live, microseconds
+from harness.oracles.limit_model import Limit, Limits, charged
+from harness.oracles.queue_kinds import CLAIMS, KINDS, TOKENS, Kind
 from harness.races.interleaving import run_step
 from support.postgres.sql import scalar
 
@@ -47,6 +49,8 @@ STEPS = SETTLE | CONTROL | OTHERS | {"begin": 4, "commit": 3, "roll_back": 2, "k
 """The relative frequency of each step."""
 INDEPENDENT_STEPS = ("suspend", "resume", "promote", "redrive", "restore")
 """The steps whose effect on groups, dependencies and suspects is not modelled."""
+LIMIT_STEPS = {"suspend": "pause_limit", "promote": "set_limit", "resume": "resume_limits"}
+"""The steps that replace some of those under named limits."""
 
 
 @dataclass
@@ -55,6 +59,8 @@ class Session:
 
     conn: Connection
     layers: list[Jobs] = field(default_factory=list)
+    saved_limits: list[Limits] = field(default_factory=list)
+    """The named limits at the start of each layer."""
     begun: float = 0
 
 
@@ -69,10 +75,13 @@ class QueueMachine(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         kind = self.kind
-        options = {"group_order": kind.group_order}
+        options: dict[str, object] = {"group_order": kind.group_order}
+        if kind.named_limits:
+            options["limits"] = [*kind.named_limits]
         if kind.max_run_time:
             options["max_run_time"] = f"{kind.max_run_time} min"
         self.stage.fresh(
+            *(f"create_limit('{name}', {n}, '1.5 min')" for name, n in kind.named_limits.items()),
             f"""create_queue('q', max_attempts => {kind.max_attempts}, keep_done => '1 day',
               retry_delay => '0', visibility_timeout => '{LEASE} min',
               max_running => {kind.max_running or "null"}, group_limit => {kind.group_limit},
@@ -83,6 +92,11 @@ class QueueMachine(RuleBasedStateMachine):
         self.lease = kind.max_run_time or LEASE
         self.now = 0.0
         self.jobs: Jobs = {}
+        self.limits: Limits = {
+            name: Limit(amount, microseconds(1.5)) for name, amount in kind.named_limits.items()
+        }
+        """Includes the changes of the one open transaction."""
+        self.tokens = cycle(TOKENS if kind.named_limits else [None])
         self.joins = count()
         self.sessions = [self._session() for _ in range(SESSIONS)]
 
@@ -111,6 +125,8 @@ class QueueMachine(RuleBasedStateMachine):
     )
     def take_step(self, step: str, number: int, pick: int, variant: int) -> None:
         kind = self.kind
+        if kind.named_limits:
+            step = LIMIT_STEPS.get(step, step)
         if kind.jobs_interact:
             number = next((i for i, s in enumerate(self.sessions) if s.layers), number)
             step = "claim" if step in INDEPENDENT_STEPS else step
@@ -133,6 +149,8 @@ class QueueMachine(RuleBasedStateMachine):
             if variant == 0:
                 self.control(session, "cancel", pick)
             self.restore(session, pick)
+        elif step in ("set_limit", "pause_limit"):
+            getattr(self, step)(session, [*self.limits][variant % 2], pick)
         elif step == "kill":
             self.kill(number)
         elif step == "wait":
@@ -185,20 +203,25 @@ class QueueMachine(RuleBasedStateMachine):
         self, session: Session, group: str | None, *, delayed: bool = False, dependent: bool = False
     ) -> None:
         other = max(live(self.visible(session)), default=None) if dependent else None
-        query = "job_id from enqueue('q', delay => %s::interval, group_key => %s"
+        query = "job_id from enqueue('q', delay => %s::interval, group_key => %s, headers => %s"
         query += f", depends_on => '{{{other}}}', on_dead => 'run')" if other else ")"
-        job_id = self.call(session, "enqueue", query, "30 s" if delayed else None, group)
+        costs = {} if (tokens := next(self.tokens)) is None else {"tokens": tokens}
+        headers = json.dumps({"cost": costs}) if costs else None
+        job_id = self.call(session, "enqueue", query, "30 s" if delayed else None, group, headers)
         assert all(job_id not in jobs for s in self.sessions for jobs in (self.jobs, *s.layers))
         due = self.now + DELAY * delayed
         job = Job(due, group=group, first_due=due, joined=next(self.joins), depends_on=other)
-        self.change(session, job_id, job)
+        self.change(session, job_id, replace(job, costs=costs))
 
     def claim(self, session: Session, function: str, n: int) -> list[list[int]]:
         """Returns the id and token of each claimed job."""
         jobs = self.visible(session)
         query = f"array_agg(array[job_id, token]) from {CLAIMS[function]}"
         claimed: list[list[int]] = self.call(session, function, query, n) or []
-        check_claim(self.kind, jobs, self.now, function, n, [job_id for job_id, _ in claimed])
+        ids = [job_id for job_id, _ in claimed]
+        check_claim(self.kind, jobs, self.limits, self.now, function, n, ids)
+        costs = [live(jobs)[job_id].costs for job_id in ids]
+        self.limits = charged(self.limits, microseconds(self.now), costs)
         for job_id, token in claimed:
             job = live(jobs)[job_id]
             assert token > job.token if job.suspect else token == job.token + 1
@@ -292,6 +315,27 @@ class QueueMachine(RuleBasedStateMachine):
         assert token >= old_token
         self.change(session, job_id, Job(due, token=token))
 
+    def set_limit(self, session: Session, name: str, pick: int) -> None:
+        amount, per = [(5, 2.5), (2, 1.5), (9, 1.5), (4, 0.5)][pick]
+        old = self.limits[name]
+        new = old.changed(microseconds(self.now), amount, microseconds(per))
+        query = f"set_limit(%s, %s, '{per} min')"
+        assert self.call(session, "set_limit", query, name, amount) == (new != old)
+        self.limits = {**self.limits, name: new}
+
+    def pause_limit(self, session: Session, name: str, pick: int) -> None:
+        minutes = [0.5, 1.5, None, 0][pick]
+        self.call(
+            session, "pause_limit", "pause_limit(%s, %s::float * interval '1 min')", name, minutes
+        )
+        duration = math.inf if minutes is None else microseconds(minutes)
+        paused = self.limits[name].paused(microseconds(self.now), duration)
+        self.limits = {**self.limits, name: paused}
+
+    def resume_limits(self, session: Session) -> None:
+        for name in self.limits:
+            self.pause_limit(session, name, -1)
+
     # Transactions and time
 
     def begin(self, session: Session) -> None:
@@ -300,6 +344,7 @@ class QueueMachine(RuleBasedStateMachine):
         session.conn.execute(f"savepoint s{depth}".encode() if depth else b"begin")
         session.begun = session.begun if depth else time.monotonic()
         session.layers.append({})
+        session.saved_limits.append(self.limits)
 
     def commit(self, session: Session) -> None:
         if not session.layers:
@@ -307,7 +352,7 @@ class QueueMachine(RuleBasedStateMachine):
         session.conn.execute("commit")
         for layer in session.layers:
             self.jobs |= layer
-        session.layers = []
+        session.layers, session.saved_limits = [], []
         if time.monotonic() - session.begun > 1:
             # The watermark may have passed the jobs of a long transaction. A sweep requeues them.
             run_step(self.stage.conn, "sweep()")
@@ -316,12 +361,14 @@ class QueueMachine(RuleBasedStateMachine):
         """Rolls back to the last savepoint, or the whole transaction if there is none."""
         if session.layers:
             session.layers.pop()
+            self.limits = session.saved_limits.pop()
             depth = len(session.layers)
             session.conn.execute(f"rollback to s{depth}".encode() if depth else b"rollback")
 
     def kill(self, number: int) -> None:
         """Terminates a session's backend, which aborts its open transaction."""
         conn = self.sessions[number].conn
+        self.limits = next(iter(self.sessions[number].saved_limits), self.limits)
         run_step(self.stage.conn, f"pg_terminate_backend({conn.info.backend_pid}, 5000)")
         try:
             conn.execute("commit")
@@ -397,9 +444,10 @@ class QueueMachine(RuleBasedStateMachine):
             job_id: replace(job, suspended=False) for job_id, job in live(self.jobs).items()
         }
         session, function = self.sessions[0], self.kind.claims[0]
+        self.resume_limits(session)
         while left := live(self.jobs):
-            if any(job.suspect for job in left.values()):
-                self.wait(10)  # The previous claim may have postponed them.
+            if self.limits or any(job.suspect for job in left.values()):
+                self.wait(10)  # The previous claim may have used a limit, or postponed suspects.
             claimed = self.claim(session, function, 1000)
             assert claimed, f"no claim returns {left}"
             for job_id, token in claimed:

@@ -7,8 +7,9 @@ match a small Python model, in which a job never changes its id. At the end, eve
 neither dead nor cancelled must finish.
 
 Further runs use queues with groups, dependencies, limits or suspects, and the other functions that
-claim. Those with groups, dependencies or suspects have one open transaction at a time, and omit
-suspend, resume, promote, redrive, replay and restore.
+claim. Those with groups, dependencies, named limits or suspects have one open transaction at a
+time, and omit suspend, resume, promote, redrive, replay and restore. Under named limits, jobs have
+costs, and the sessions also change, pause and resume the limits.
 """
 
 import time

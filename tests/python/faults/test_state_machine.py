@@ -46,6 +46,11 @@ CLAIM_FAULTS = {
         "limits",
         wrap("_lock_limit_usage", after="result.job_ids := '{}';"),
     ),
+    "costs are ignored": ("named limits", trigger("before insert on job", "new.headers := null;")),
+    "a named limit is never paused": (
+        "named limits and groups",
+        trigger("before insert on limit_pause", "return null;"),
+    ),
 }
 """Faults in the choice of jobs, each with the kind of queue that must reveal it."""
 
