@@ -12,6 +12,8 @@ from pgq_sql import Client, QueueNotFound
 
 SECOND, MINUTE, HOUR, DAY = (timedelta(seconds=n) for n in (1, 60, 3600, 86400))
 LEASE, BACKOFF = 30 * SECOND, 10 * SECOND
+LIMIT, AMOUNT = "tokens", 1000
+"""The named limit of the features that have one. Its window outlasts every operation."""
 QUEUE = {
     "keep_done": timedelta(0),
     "max_attempts": 10,
@@ -134,6 +136,8 @@ class Cell:
             self.client.create_queue(queue, **QUEUE)
         if "dead_letter_queue" in self.settings:
             self.settings["dead_letter_queue"] = self.letters
+        if "limits" in self.settings.get("options", ()):
+            self.rows("select pgq_sql.create_limit(%s, %s, %s)", LIMIT, AMOUNT, DAY)
         self.client.create_queue(self.q, **self.settings)
 
     def start(self):
@@ -218,3 +222,7 @@ class Cell:
         for queue in self.queues:
             with suppress(QueueNotFound):
                 client.drop_queue(queue, force=True)
+
+    def drop_limits(self):
+        for conn in self.shards.conns:
+            conn.execute("select pgq_sql.drop_limit(name) from pgq_sql.list_limits()")

@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime
 
-from harness.lifecycle.cell import BACKOFF, DAY, HOUR, LEASE, MINUTE, SECOND
+from harness.lifecycle.cell import AMOUNT, BACKOFF, DAY, HOUR, LEASE, LIMIT, MINUTE, SECOND
 from pgq_sql import UNLIMITED
 
 GROUP_SETTINGS = "select from pgq_sql.group_settings where queue = %s"
@@ -306,6 +306,65 @@ class RateLimited(Feature):
         cell.add("b")
         recreated = expected.copied or expected.fate == "removed"
         assert len(cell.run_rounds()) == (recreated or not expected.claims)
+
+
+class Costly(Feature):
+    """Each claim of the job is charged its cost, and nothing is refunded."""
+
+    cost = 7
+
+    def __init__(self, queue=None, **job):
+        queue = (queue or {}) | {"options": {"limits": [LIMIT]}}
+        super().__init__(queue, headers={"cost": {LIMIT: self.cost}}, **job)
+
+    def used(self, cell):
+        return cell.rows("select used from pgq_sql.named_limits where name = %s", LIMIT)[0].used
+
+    def check(self, cell, expected):
+        before = self.used(cell)
+        if cell.shard == 0:
+            assert before % AMOUNT == self.cost * expected.claims
+        super().check(cell, expected)
+        assert self.used(cell) - before == self.cost * expected.live
+
+
+class InLine(Costly):
+    """The job "p" has used the named limit, so the job waits in its line until it is raised."""
+
+    def before_enqueue(self, cell):
+        cell.add("p", headers={"cost": {LIMIT: AMOUNT}})
+        assert cell.run_round() == ["p"]
+
+    def after_enqueue(self, cell):
+        assert cell.run_round() == []
+        assert cell.rows("select waiting from pgq_sql.named_limits") == [([cell.q],)]
+
+    def before_claim(self, cell):
+        cell.rows("select pgq_sql.set_limit(%s, %s, %s)", LIMIT, 2 * AMOUNT, DAY)
+
+    def check(self, cell, expected):
+        if not expected.claims and cell.shard == 0:
+            assert cell.run_rounds() == ""
+            self.before_claim(cell)
+        super().check(cell, expected)
+
+
+class LimitPaused(Costly):
+    """The job starts when its named limit is resumed."""
+
+    def after_enqueue(self, cell):
+        cell.rows("select pgq_sql.pause_limit(%s)", LIMIT)
+        assert cell.run_round() == []
+
+    def before_claim(self, cell):
+        cell.rows("select pgq_sql.pause_limit(%s, '0')", LIMIT)
+
+    def check(self, cell, expected):
+        if not expected.claims:
+            if cell.shard == 0:
+                assert cell.run_rounds() == ""
+            self.before_claim(cell)
+        super().check(cell, expected)
 
 
 class Key(Feature):
@@ -645,6 +704,11 @@ FEATURES = {
     "blocking": Blocking(1, {"dead_group": "block"}, group_key="g"),
     "max_running": Limited({"max_running": 1}),
     "rate limit": RateLimited({"rate_limit": 1, "rate_interval": HOUR}),
+    "cost": Costly(),
+    "cost in a group": Costly(group_key="g"),
+    "cost with a dead-letter queue": Costly({"dead_letter_queue": True}),
+    "line of a named limit": InLine(),
+    "paused named limit": LimitPaused(),
     "short": Policy({"policy": "short"}, dedup_key="k"),
     "singleton": Singleton(1, {"policy": "singleton"}, dedup_key="k"),
     "stately": Policy({"policy": "stately"}, dedup_key="k"),

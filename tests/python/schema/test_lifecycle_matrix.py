@@ -17,17 +17,18 @@ OTHER_FUNCTIONS = {
     " run_schedule",
     "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
     "reinsert a parent as its ack does": "wait_for_children rerun_for_children",
-    "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
+    "are called by features": "create_queue promote heartbeat unblock_group discard_dead"
+    " create_limit set_limit pause_limit drop_limit",
     "change no job": "alter_queue pause_queue pause_queue_until resume_queue subscribe"
     " unsubscribe schedule"
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
     " report_schedules begin_action end_action"
     " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
     " poll_queues wait_begin wait_end require_lease claim_delay_ms repair announce_stop"
-    " poll_queues_expecting_commits wait_advice report_outage",
+    " poll_queues_expecting_commits wait_advice report_outage pause_limits",
 }
-# These tables may have rows until the queue is dropped, and the next ones always. Every other table
-# must be empty when the jobs are gone.
+# These tables may have rows until the queue and its named limits are dropped, and the next ones
+# always. Every other table must be empty when the jobs are gone.
 QUEUE_TABLES = {
     "lane",
     "mark",
@@ -38,6 +39,9 @@ QUEUE_TABLES = {
     "throttle",
     "custom_lease",
     "imported_job",
+    "named_limit",
+    "limit_pause",
+    "limit_usage",
 }
 PERMANENT_TABLES = {
     "queue",
@@ -162,6 +166,7 @@ def test_cell(request, shards, operation, feature):
             client.sweep()
         assert used_tables(shards, shards.tables - QUEUE_TABLES) == []
         cell.drop_queues(cell.shard)
+        cell.drop_limits()
         cell.client.sweep()
         assert used_tables(shards, shards.tables) == []
     except BaseException:
