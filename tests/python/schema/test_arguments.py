@@ -13,6 +13,7 @@ def test_edge_case_arguments(conn, record_property):
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('{}'::jsonb, array[20]))")
     conn.execute("select pgq_sql.subscribe('a.*', 'q')")
     conn.execute("select pgq_sql.schedule('s', 'q', '@hourly')")
+    conn.execute("select pgq_sql.create_limit('s', 5, '1 min')")
     before = functions_and_tables(conn)
     statements = calls(conn)
     wrong = []

@@ -224,6 +224,36 @@ def test_a_sweep_does_not_read_all_expired_jobs_below_the_head(db):
     assert leases[-1] == 0
 
 
+def limit_queue(conn, amount):
+    conn.execute("select create_limit('tokens', %s, '100 s')", [amount])
+    conn.execute("""select alter_queue('q', options => '{"limits": ["tokens"]}')""")
+
+
+@pytest.mark.parametrize("order", ["fifo", "round_robin"])
+@pytest.mark.parametrize("group", ["null::text", "g::text"])
+@pytest.mark.alone
+def test_a_claim_that_a_named_limit_stops_does_not_read_the_backlog(db, order, group):
+    limit_queue(db, 3)
+    db.execute(f"""
+        select alter_queue('q', options => '{{"group_order": "{order}"}}');
+        select enqueue_many('q', array_agg('1'::jsonb), group_keys => array_agg({group}))
+        from generate_series(1, 900) g""")
+    assert scalar(db, "select count(*) from claim('q', 'w', 10)") == 3
+    for query in ("claim('q', 'w', 10)", "claim_group('q', 'w', 10)", "claim_delay_ms('q')"):
+        assert reads(db, f"select {query}") < 200, query
+
+
+def test_the_record_of_a_named_limit_is_bounded(db):
+    limit_queue(db, 10**6)
+    db.execute("select enqueue_many('q', array_fill('1'::jsonb, '{400}'))")
+    # The window lasts 101 seconds and has about 300 claims.
+    for number in range(400):
+        set_clock(db, number / 3)
+        assert scalar(db, CLAIM) == 1
+    ((entries,),) = db.execute("select cardinality(started_at) from limit_usage")
+    assert entries <= 102
+
+
 def test_large_history_is_deleted_a_few_rows_at_a_time(db):
     # 200 kB that do not compress, so that 11 jobs exceed the 2 MiB of sweep(32).
     db.execute("""

@@ -59,6 +59,10 @@ BACKGROUND = [
     f"select alter_queue(name, dead_letter_queue => 'o1') from {OTHERS} where name <> 'o1'",
     f"select set_group_limits(name, 'g', 2, 10), pause_group(name, 'h') from {OTHERS}",
     f"select pause_group('q', name) from {OTHERS}",
+    f"select create_limit(name, 1, '1 day') from {OTHERS}",
+    f"""select alter_queue(name, options => jsonb_build_object('limits', array[name]))
+        from {OTHERS} where name ~ '[1-5]$'""",
+    f"select pause_limit(name) from {OTHERS} where name ~ '[1-2]$'",
     """select signal(j.id, 's' || g) from job j, generate_series(1, 2) g
         where j.dedup_key = 'k'""",
     "insert into passed_over (queue_id, group_key) select id, 'g' from queue where name ~ '^o'",
@@ -91,11 +95,18 @@ def by_worker(call):
     return Grows(call, "it matches the queue with the patterns of every worker", "worker_report")
 
 
+def by_limited_queue(call):
+    return Grows(
+        call, "it looks for the limit in every queue that has named limits", "queue_option"
+    )
+
+
 LEASE = "{running}, 1"
 LEASES = "array[{running}]::bigint[], '{{1}}'"
 CALLS = {
     "enqueue": [
         "enqueue('plain')",
+        """enqueue('limited', headers => '{{"cost": {{"tokens": 2}}}}')""",
         "enqueue('q', group_key => 'g', dedup_key => 'k', dedup_mode => 'replace')",
         "enqueue('q', depends_on => array[{scheduled}], options => '{{\"external_id\": \"y\"}}')",
     ],
@@ -116,7 +127,12 @@ CALLS = {
     "pause_schedule": "pause_schedule('s')",
     "resume_schedule": "resume_schedule('s')",
     "next_runs": "next_runs('0 * * * *')",
-    "claim": ["claim('plain', 'w')", "claim('q', 'w', 5)", "claim('idle', 'w')"],
+    "claim": [
+        "claim('plain', 'w')",
+        "claim('q', 'w', 5)",
+        "claim('idle', 'w')",
+        "claim('limited', 'w', 5)",
+    ],
     "claim_group": "claim_group('q', 'w')",
     "pop": "pop('q')",
     "settle_and_claim": [
@@ -126,7 +142,11 @@ CALLS = {
     "poll_queues": "poll_queues('{{q,idle}}')",
     "poll_queues_expecting_commits": "poll_queues_expecting_commits('{{q,idle}}')",
     "next_run_at": ["next_run_at('q')", "next_run_at('idle')"],
-    "claim_delay_ms": ["claim_delay_ms('q')", "claim_delay_ms('idle')"],
+    "claim_delay_ms": [
+        "claim_delay_ms('q')",
+        "claim_delay_ms('idle')",
+        "claim_delay_ms('limited')",
+    ],
     "wait_begin": "wait_begin('idle')",
     "wait_advice": "wait_advice()",
     "wait_end": "wait_end('idle')",
@@ -182,6 +202,7 @@ CALLS = {
         "alter_queue('q', max_attempts => 2)",
         "alter_queue('plain', dead_letter_queue => 'letters')",
         "alter_queue('plain', group_limit => 2)",
+        """alter_queue('plain', options => '{{"limits": ["tokens"]}}')""",
     ],
     "pause_queue": "pause_queue('q')",
     "pause_queue_until": "pause_queue_until('q', duration => '1 hour')",
@@ -212,6 +233,13 @@ CALLS = {
     "resume_group": "resume_group('q', 'paused')",
     "set_group_limits": "set_group_limits('q', 'g', 2, 10)",
     "alter_group_limits": "alter_group_limits('q', 'g', rate_limit => 10)",
+    "create_limit": "create_limit('new', 1, '1 s')",
+    "set_limit": by_limited_queue("set_limit('tokens', 9, '1 hour')"),
+    "drop_limit": by_limited_queue("drop_limit('unused')"),
+    "pause_limit": ["pause_limit('tokens')", by_limited_queue("pause_limit('unused', '0')")],
+    "pause_limits": "pause_limits('{{requests,tokens}}', '1 hour')",
+    "list_limits": per_queue("list_limits()"),
+    "get_queue_limits": "get_queue_limits('{{q,limited}}')",
     "largest_groups": [
         "largest_groups('plain')",
         Grows("largest_groups('q')", "it reads up to 1,000 groups and 500 pages of all jobs"),
@@ -298,7 +326,12 @@ def build(conn, size, role):
         select create_queue('routed', dead_letter_queue => 'letters'), enqueue('plain');
         select pause_group('q', 'paused');
         select create_queue('dropped'), drop_queue('dropped');
-        select subscribe('t', 'q'), schedule('s', 'q', every => '1 day')""")
+        select subscribe('t', 'q'), schedule('s', 'q', every => '1 day');
+        select create_limit(name, 3, '1 day') from unnest('{requests,tokens,unused}'::text[]) name;
+        select pause_limit('unused');
+        select create_queue('limited', options => '{"limits": ["requests", "tokens"]}');
+        select enqueue_many('limited', '{1,2,3,4}');
+        select ack(job_id, token) from claim('limited', 'w')""")
     values = {name: conn.execute(query).fetchone()[0] for name, query in JOBS.items()}
     # With other headers, the import does not skip the jobs.
     edited_export = """select quote_literal(array(

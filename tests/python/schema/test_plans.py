@@ -547,6 +547,29 @@ def test_round_robin_scans_are_bounded(admin, case):
             assert plan.excessive_scans(MAX_ROWS, bounds) == []
 
 
+@pytest.mark.parametrize("analysed", ["before", "after"])
+def test_scans_under_named_limits_are_bounded(admin, analysed):
+    """The third claim from each queue is stopped by the limit, and the fourth is refused."""
+    session = Session(admin)
+    admin.execute("analyze")
+    load(admin, QUICK_LOAD)
+    if analysed == "after":
+        admin.execute("analyze")
+    bounds = {
+        **dict.fromkeys(("job_line", "job_place"), ("((lane_id >> 16) = ",)),
+        "dead_job_blocks": ("(queue_id = ",),
+        "lane_id": ("(id = ",),
+    }
+    for queue, order in (("q", "fifo"), ("grouped", "round_robin")):
+        session.run("select pgq_sql.create_limit(%s, 25, '1 hour')", [queue])
+        options = Jsonb({"limits": [queue], "group_order": order})
+        session.run("select pgq_sql.alter_queue(%s, options => %s)", [queue, options])
+        for call in [*["claim(%s, 'w', 10)"] * 4, "claim_delay_ms(%s)"]:
+            for plan in session.plans(f"select pgq_sql.{call}", [queue]):
+                assert plan.excessive_scans(MAX_ROWS, bounds) == []
+    assert session.run("select used from pgq_sql.named_limits") == [(25,), (25,)]
+
+
 @pytest.mark.parametrize(
     ("case", "size"),
     [
