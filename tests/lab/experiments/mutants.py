@@ -82,7 +82,9 @@ def select(existing, options):
 
 def find_killers(runner, tested, *, save):
     """Returns the failing test for each detected mutant, updating KILLERS as results arrive."""
-    known, found = json.loads(KILLERS.read_text()), {}
+    names, found = {mutant.name for mutant in mutants()}, {}
+    # The entries of mutants that no longer exist are dropped.
+    known = {name: test for name, test in json.loads(KILLERS.read_text()).items() if name in names}
     with ThreadPoolExecutor(PROCESSES) as pool:
         results = pool.map(runner.killer, tested, [known.get(mutant.name) for mutant in tested])
         for mutant, killer in zip(tested, results, strict=True):
