@@ -20,6 +20,7 @@ PROMISES = {
     17: "A signal is kept, and ends at most one wait",
     18: "A wait's outcome never changes",
     19: "A Python worker saves a step that returns, and does not call it again",
+    20: "Claims stay within named limits and their pauses, and no job starves",
 }
 
 TESTS = {

@@ -1,7 +1,7 @@
 """Generates random concurrent load and checks its outcome.
 
-A scenario (`stress`, `order`, `chaos`, `crashes`, `failover`, `retrying`, `signals`, `mixed`)
-chooses actors, injects faults and checks invariants. The scenarios share these modules:
+A scenario (`stress`, `order`, `chaos`, `crashes`, `failover`, `retrying`, `signals`, `mixed`,
+`limits`) chooses actors, injects faults and checks invariants. The scenarios share these modules:
 
 actor_pool     runs actors in threads and reconnects them after a fault
 actors         the producer transaction, the session killer and SQL helpers

@@ -29,6 +29,7 @@ NAMES = (
     "pooler",
     "histories",
     "tenants",
+    "limits",
     "signals",
     "parity",
     "sequences",
