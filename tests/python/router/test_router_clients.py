@@ -310,10 +310,27 @@ def test_commands_do_not_rely_on_rollback(cluster, client, monkeypatch):
     assert client.resume_queue("q1")
 
 
+def test_operators_see_and_pause_a_named_limit(cluster, client, web):
+    pgq(cluster.dsn, "limits", "set", "api", "7", "--per", "1h")
+    pgq(cluster.dsn, "create", "calls", "--limits", "api")
+    try:
+        assert "0 of 7 per 1 h" in web.get("/queue?name=calls").text
+        form = {"csrf_token": web.cookies["pgq_csrf"]}
+        page = web.post("/limits/pause?name=api", data=form)
+        (found,) = pgq_json(cluster.dsn, "limits")
+        assert (found["paused"], found["queues"]) == (True, ["calls"])
+        metrics = {one.name: one.samples for one in QueueMetrics(client).collect()}
+        assert [sample.value for sample in metrics["pgq_limit_paused"]] == [1]
+        assert "The limit was resumed." in submit(web, page, "Resume limit").text
+    finally:
+        client.drop_queue("calls")
+        pgq(cluster.dsn, "limits", "drop", "api")
+
+
 def test_a_shard_is_down(cluster, client, web):
     job = client.enqueue("q2").job_id
     client.schedule("yearly", "q2", cron="0 0 1 1 *")
-    pages = f"/ /queues /queue?name=q2 /jobs /jobs/{job} /dead /tasks /schedules /workers"
+    pages = f"/ /queues /queue?name=q2 /jobs /jobs/{job} /dead /tasks /schedules /workers /limits"
     assert "unreachable" not in web.get("/").text
     with cluster.down(0):
         with pytest.raises(psycopg.errors.ConnectionFailure):

@@ -6,7 +6,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ...client._shard_scope import on_shards_of
 from ...models import LimitInfo
 from .._common._input import interval
 from .._common._outcomes import Result
@@ -18,8 +17,7 @@ _PAUSE = "{schema}.pause_limit(%(name)s::text, %(duration)s::interval) changed"
 
 def of_queue(request: Request, queue: str) -> list[LimitInfo]:
     """Return the named limits that a queue uses."""
-    with on_shards_of(client_of(request), queue) as scoped:
-        return [one for one in scoped.limits() if queue in one.queues]
+    return [one for one in client_of(request).limits() if queue in one.queues]
 
 
 def listed(request: Request) -> Response:
