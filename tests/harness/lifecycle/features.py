@@ -322,8 +322,7 @@ class Costly(Feature):
 
     def check(self, cell, expected):
         before = self.used(cell)
-        if cell.shard == 0:
-            assert before % AMOUNT == self.cost * expected.claims
+        assert before % AMOUNT == self.cost * expected.claims
         super().check(cell, expected)
         assert self.used(cell) - before == self.cost * expected.live
 
@@ -343,7 +342,7 @@ class InLine(Costly):
         cell.rows("select pgq_sql.set_limit(%s, %s, %s)", LIMIT, 2 * AMOUNT, DAY)
 
     def check(self, cell, expected):
-        if not expected.claims and cell.shard == 0:
+        if not expected.claims:
             assert cell.run_rounds() == ""
             self.before_claim(cell)
         super().check(cell, expected)
@@ -361,8 +360,7 @@ class LimitPaused(Costly):
 
     def check(self, cell, expected):
         if not expected.claims:
-            if cell.shard == 0:
-                assert cell.run_rounds() == ""
+            assert cell.run_rounds() == ""
             self.before_claim(cell)
         super().check(cell, expected)
 
