@@ -1539,7 +1539,12 @@ begin
   -- 2. Lock the named limits. A claim never waits for these locks, so it cannot deadlock.
   if limits is not null then
     -- The consumers of an empty queue must not make the claims of other queues fail.
-    if (select d.at <= clock from _first_due_at(target, clock) d (at)) is not true then
+    -- _first_due_at would miss a job whose group has several slots, behind one that is not due.
+    if not exists (
+      select from _lane_heads(target.id, clock) l
+      cross join _due_in_lane(l.id, l.head, l.head_id, clock) j
+      where j.lease_until is null)
+    then
       return;
     end if;
     perform _spend_locks(cardinality(limits));

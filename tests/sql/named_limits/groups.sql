@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
-select plan(12);
+select plan(13);
 
 select set_limit('tokens', 100, '10 s');
 select pg_temp.limited('q');
@@ -82,6 +82,13 @@ select pg_temp.put('rated', '61 62 5', group_key => 'a');
 select is(pg_temp.take('rated'), '61', 'the named limit stops the claim');
 select pg_temp.take('rated'), pg_temp.after(5011);
 select is(pg_temp.take('rated'), '62', 'the group has its second start, and no third');
+
+-- With several slots, a job does not wait for the delay of an earlier one.
+select pg_temp.after(6000), pg_temp.limited('slots', group_limit => 2);
+select pg_temp.put('slots', '6 7', group_key => 'a');
+select release(job_id, token, delay => case when payload = '"6"' then interval '1 hour' end)
+from claim('slots', 'w', 2);
+select is(pg_temp.take('slots'), '7', 'a released job starts again in its own slot');
 
 select * from finish();
 rollback;
