@@ -15,8 +15,9 @@ A redriven job keeps its context. Each job of a schedule starts a new trace. The
 prefix `messaging.pgq_sql.` are `attempt`, `task`, `outcome` (of an enqueue) and `disposition`. The
 worker logs a failure after the span has ended, so that record has no trace id.
 
-Any exception other than Retry, Snooze, PauseGroup and JobWaiting sets the span's status to error.
-`disposition` is `ack`, `retry`, `snooze`, `pause_group`, `wait`, `abandon` or `dead_letter`.
+Any exception other than Retry, Snooze, PauseGroup, PauseLimit and JobWaiting sets the span's status
+to error. `disposition` is `ack`, `retry`, `snooze`, `pause_group`, `pause_limit`, `wait`, `abandon`
+or `dead_letter`.
 
 An exception of a sampler, a span processor or a propagator is logged. It does not change the
 outcome of the enqueue or the job. A killed process loses the spans that it has not exported.
@@ -43,6 +44,7 @@ from . import (
     Job,
     JobWaiting,
     PauseGroup,
+    PauseLimit,
     Retry,
     Snooze,
 )
@@ -69,7 +71,7 @@ ATTEMPT = "messaging.pgq_sql.attempt"
 TASK = "messaging.pgq_sql.task"
 """The task name, if all jobs of the span have the same one."""
 DISPOSITION = "messaging.pgq_sql.disposition"
-"""The settlement that the handler requested: ack, retry, dead_letter, snooze or pause_group."""
+"""The settlement that the handler requested, such as ack, retry or dead_letter."""
 
 _RECORD_SPAN = "record a span"
 
@@ -259,6 +261,8 @@ def _disposition(error: BaseException) -> str | None:
             return "retry"
         case PauseGroup():
             return "pause_group"
+        case PauseLimit():
+            return "pause_limit"
         case Snooze():
             return "snooze"
         case DeadLetter():

@@ -8,7 +8,7 @@ from uuid import UUID, uuid4
 
 from psycopg import AsyncConnection, Connection
 
-from pgq_sql import Client
+from pgq_sql import Client, PauseLimit
 from pgq_sql.tasks import TaskJob, Tasks
 from pgq_sql.testing import assert_enqueued, drain
 
@@ -104,3 +104,9 @@ def rejected() -> None:
     send.using(delay=5)  # type: ignore[arg-type]
     fetch.prepare(1)  # type: ignore[arg-type]
     tasks.task(retries=1)  # type: ignore[call-overload]
+
+
+def limits_and_costs(by_name: dict[str, int]) -> None:
+    tokens = tasks.limit("tokens", 90_000, timedelta(minutes=1))
+    bare.using(cost={tokens: 1200, "requests": 2}).using(cost=by_name).enqueue(1)
+    raise PauseLimit([tokens, "requests"], timedelta(seconds=20))

@@ -8,6 +8,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 from ..client import AsyncClient, Client
+from ..client._limit import Limit
 
 if TYPE_CHECKING:
     from ..worker import AsyncWorker, Worker
@@ -38,6 +39,10 @@ class TaskRegistry(ABC):
     @abstractmethod
     def _creation_order(self) -> dict[str, dict[str, Any]]:
         """Return the arguments of `create_queue` for each queue that the tasks name."""
+
+    @abstractmethod
+    def _declared_limits(self) -> list[Limit]:
+        """Return the named limits that the application declares, by name."""
 
     @abstractmethod
     def _uses(self, client: Client | AsyncClient) -> bool:
@@ -82,10 +87,14 @@ enqueue_hooks: list[EnqueueHook] = []
 """The last of these applies to all tasks, in every thread."""
 
 
-def declared_queues(tasks: TaskRegistry) -> dict[str, dict[str, Any]]:
-    """Load all tasks, and return the settings of their queues in creation order."""
+Declarations: TypeAlias = tuple[list[Limit], dict[str, dict[str, Any]]]
+"""The named limits of an application, and the settings of its queues in creation order."""
+
+
+def declarations(tasks: TaskRegistry) -> Declarations:
+    """Load all tasks, and return their limits and queues."""
     tasks._discover()
-    return tasks._creation_order()
+    return tasks._declared_limits(), tasks._creation_order()
 
 
 def given_client(tasks: TaskRegistry) -> Client | AsyncClient:

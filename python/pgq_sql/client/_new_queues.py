@@ -1,4 +1,4 @@
-"""Creates and updates declared queues, and words the errors for queues that are missing."""
+"""Creates and updates declared queues and limits, and words the errors for missing queues."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from .._db._statements import text_array
 from .._sql_interface._catalog import CAPABILITIES
 from .._sql_interface._error_fields import SAME_SHARD, violated_constraint
 from ..errors import InvalidArgument, NotAllowed, PgqError, QueueNotFound
+from ._limit import Limit
 from ._sync.database import Database
 
 if TYPE_CHECKING:
@@ -65,12 +66,37 @@ def creation_order(queues: Iterable[str], settings: QueueSettings) -> dict[str, 
         raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
 
 
+def given_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a queue's declared settings and options that are not None."""
+    options = settings.get("options")
+    pairs = [*(options.items() if isinstance(options, Mapping) else ()), *settings.items()]
+    return {name: value for name, value in pairs if value is not None and name != "options"}
+
+
+def declared_limit_names(settings: Mapping[str, Any]) -> set[str]:
+    """Return the names of the limits in a queue's settings. The database reports another type."""
+    limits = given_settings(settings).get("limits")
+    return set(map(str, limits)) if isinstance(limits, list | tuple) else set()
+
+
+def apply_limits(client: Client, limits: Iterable[Limit], conn: Joinable | None) -> QueueChanges:
+    """Create the missing limits, and give the others their declared values."""
+    changes: QueueChanges = {}
+    for one in limits:
+        with naming(f"limit {one.name}"):
+            if client.create_limit(one.name, one.amount, one.per, conn=conn):
+                changes[one.name] = "created"
+            elif client.set_limit(one.name, one.amount, one.per, conn=conn):
+                changes[one.name] = "changed"
+    return changes
+
+
 def apply_settings(client: Client, queues: QueueSettings, conn: Joinable | None) -> QueueChanges:
     """Create the missing queues in this order, and give the others their declared settings."""
     changes: QueueChanges = {}
     for name, settings in queues.items():
         reset = [key for key, value in settings.items() if value is None and key != "options"]
-        with naming_queue(name):
+        with naming(f"queue {name}"):
             if client.create_queue(name, **settings, conn=conn):
                 changes[name] = "created"
             elif settings and client.alter_queue(name, **settings, reset=reset, conn=conn):
@@ -78,30 +104,34 @@ def apply_settings(client: Client, queues: QueueSettings, conn: Joinable | None)
     return changes
 
 
-def describe_changes(changes: QueueChanges) -> list[str]:
-    """Return a line of output for each queue."""
+def describe_changes(limits: QueueChanges, queues: QueueChanges) -> list[str]:
+    """Return a line of output for each limit and queue."""
     verbs = {"created": "Created", "changed": "Changed the settings of"}
-    return [f"{verbs[change]} queue {name}" for name, change in changes.items()]
+    return [
+        f"{verbs[change]} {kind} {name}"
+        for kind, changes in (("limit", limits), ("queue", queues))
+        for name, change in changes.items()
+    ]
 
 
 @contextmanager
-def naming_queue(name: str) -> Iterator[None]:
-    """Add the queue's name to an error in its declaration."""
+def naming(subject: str) -> Iterator[None]:
+    """Add the name of a queue or a limit to an error in its declaration."""
     try:
         yield
     except NotAllowed:
         raise  # the role is at fault, not the declaration
     except PgqError as error:
-        error.args = (f"queue {name}: {error}",)
+        error.args = (f"{subject}: {error}",)
         raise
     except TypeError as error:
-        raise InvalidArgument(f"queue {name}: {error}") from error
+        raise InvalidArgument(f"{subject}: {error}") from error
 
 
-def may_not_create(queue: str) -> NotAllowed:
-    """Return the error for a role that may not call `create_queue`."""
+def may_not_create(name: str, kind: str = "queue") -> NotAllowed:
+    """Return the error for a role that may not call `create_queue` or `create_limit`."""
     error = NotAllowed(
-        f"the role may not create queue {queue}",
+        f"the role may not create {kind} {name}",
         hint="Create the queues in your deployment, as a role with the admin capability.",
     )
     error._explain(CAPABILITIES["create_queue"])

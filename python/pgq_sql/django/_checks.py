@@ -24,6 +24,7 @@ from .._db._job_options import check_type
 from .._schema import _install
 from .._schema._releases import BASE
 from ..client._internal import database_of
+from ..client._limit import Limit
 from ..client._new_queues import creation_order, require_queues
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._registry import QUEUE_KEYWORDS
@@ -154,6 +155,7 @@ def setting_faults() -> Iterator[str]:
     if not isinstance(modules, list | tuple) or not all(isinstance(one, str) for one in modules):
         yield f'PGQ["TASK_MODULES"] must be a list of module names, not {modules!r}'
     yield from _queue_faults(current.queues)
+    yield from _limit_faults(current.limits)
     yield from _dashboard_faults(current.dashboard)
 
 
@@ -178,6 +180,22 @@ def _queue_faults(queues: Any) -> Iterator[str]:
             creation_order((), queues)
     except PgqError as error:
         yield f'PGQ["QUEUES"]: {error}'
+
+
+def _limit_faults(limits: Any) -> Iterator[str]:
+    if not isinstance(limits, Mapping) or not all(
+        isinstance(one, Mapping) and one.keys() == {"amount", "per"} for one in limits.values()
+    ):
+        yield (
+            'PGQ["LIMITS"] must map names to an amount and an interval, as in'
+            ' {"api": {"amount": 500, "per": timedelta(minutes=1)}}'
+        )
+        return
+    for name, keywords in limits.items():
+        try:
+            Limit(name, **keywords)
+        except (PgqError, TypeError) as error:
+            yield f'PGQ["LIMITS"]: {error}'
 
 
 def _dashboard_faults(dashboard: Any) -> Iterator[str]:

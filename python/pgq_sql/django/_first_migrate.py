@@ -65,5 +65,7 @@ class _Preparation:
             return
         self._create(arguments.get("dead_letter_queue"))
         with suppress(NotAllowed), transaction.atomic(self._connection.alias):
+            for one in tasks._declared_limits():
+                client.create_limit(one.name, one.amount, one.per, conn=self._connection)
             client.create_queue(queue, **arguments, conn=self._connection)
         self._created.add(queue)

@@ -1,4 +1,4 @@
-"""Creates the queues that the project declares, and applies their settings."""
+"""Creates the named limits and the queues that the project declares, and applies their settings."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from django.core.management import CommandError
 from django.db import connections, transaction
 
 from .._schema import _install
-from ..client._new_queues import apply_settings, describe_changes
+from ..client._new_queues import apply_limits, apply_settings, describe_changes
 from ..errors import NotAllowed, PgqError
 from . import _migrating, _settings
 from ._connections import client
@@ -36,10 +36,11 @@ def apply_declarations(
 
 def _apply_for_views(using: str) -> list[str]:
     """Apply what the URLconf declares, if the system checks have not imported it already."""
-    applied = declared()
+    applied = declared(), tasks._declared_limits()
     try:
         import_views()
-        return [] if declared() == applied else _apply_atomically(using) or []
+        is_applied = (declared(), tasks._declared_limits()) == applied
+        return [] if is_applied else _apply_atomically(using) or []
     except (Exception, SystemExit) as error:
         # A project may skip the checks because its views cannot be imported during a migration.
         sys.stderr.write(
@@ -58,7 +59,9 @@ def _apply_atomically(using: str) -> list[str] | None:
             # `migrate` may have applied only the migrations of another app, or gone backwards.
             if not _install.has_reached(run, schema, _migrating.NEWEST):
                 return None
-            return describe_changes(apply_settings(client, declared(), connection))
+            queues = declared()  # this imports the modules that declare the limits
+            limits = apply_limits(client, tasks._declared_limits(), connection)
+            return describe_changes(limits, apply_settings(client, queues, connection))
     except NotAllowed:
         sys.stderr.write("pgq_sql: no queue was created or changed; the role needs admin.\n")
         return None

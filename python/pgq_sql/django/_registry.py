@@ -10,6 +10,7 @@ from django.apps import apps
 from django.conf import settings
 from django.utils.module_loading import import_string
 
+from ..client._limit import Limit
 from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..tasks._context_headers import Headers, HeadersFunction
@@ -82,7 +83,12 @@ class DjangoTasks(Tasks):
     @contextmanager
     def _undoing_on_error(self) -> Iterator[None]:
         """Forget what a failed import registered, so that the next import fails in the same way."""
-        registries: list[dict[str, Any]] = [self._tasks, self._schedules, self._queue_settings]
+        registries: list[dict[str, Any]] = [
+            self._tasks,
+            self._schedules,
+            self._queue_settings,
+            self._limits,
+        ]
         known = [set(registry) for registry in registries]
         try:
             yield
@@ -128,6 +134,11 @@ class DjangoTasks(Tasks):
         for name, keywords in _settings.current().queues.items():
             declared[name] = {**declared.get(name, {}), **keywords}
         return declared
+
+    def _declared_limits(self) -> list[Limit]:
+        """Add `PGQ["LIMITS"]`, whose entries take precedence."""
+        given = {name: Limit(name, **one) for name, one in _settings.current().limits.items()}
+        return [one for _, one in sorted((self._limits | given).items())]
 
     def _default_worker(self, queues: Iterable[str] | None) -> Worker:
         return self.worker(queues)

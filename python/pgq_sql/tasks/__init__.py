@@ -11,6 +11,7 @@ A task's job has the task's name in the header `task`, and its arguments by name
 This module requires the `tasks` extra.
 """
 
+from ..client._limit import Limit
 from ._current import async_current_job, current_job
 from ._failure import Failure
 from ._options import JobOptions
@@ -21,6 +22,7 @@ __all__ = [
     "Call",
     "Failure",
     "JobOptions",
+    "Limit",
     "Task",
     "TaskJob",
     "Tasks",

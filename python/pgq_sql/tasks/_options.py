@@ -8,10 +8,12 @@ from typing import Any, TypedDict
 
 from .._sql_interface._options import EnqueueOptions
 from ..batches import BatchItem
+from ..client._limit import cost_header
 from ..errors import InvalidArgument
 from ..worker import Schedule
 
 HEADER = "task"
+COST = "cost"
 
 PER_ITEM = frozenset(BatchItem.__annotations__)
 """The options that `Client.enqueue_many` takes for each job in `items`."""
@@ -19,6 +21,11 @@ PER_ITEM = frozenset(BatchItem.__annotations__)
 
 class JobOptions(EnqueueOptions, total=False):
     """The options of `Client.enqueue` that `Tasks.task` and `Task.using` accept."""
+
+    cost: Mapping[Any, int] | None
+    """What each attempt charges to the named limits of its queue, by `Limit` or name. A cost is
+    from 0 to 10^15, and 1 by default. It is stored in the header `cost`. `using` keeps the task's
+    costs for the limits that it omits."""
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -47,16 +54,21 @@ class WorkerOptions(TypedDict, total=False):
 
 
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a copy of the options after checking their names."""
+    """Return a copy of the options after checking their names. `cost` becomes a header."""
     if unknown := options.keys() - JobOptions.__annotations__.keys():
         raise TypeError(f"unknown task option {min(unknown)}")
     if HEADER in (options.get("headers") or {}):
         raise InvalidArgument(f"the header {HEADER} is reserved for the task's name")
-    return dict(options)
+    result = dict(options)
+    if (cost := result.pop(COST, None)) is not None:
+        if COST in (headers := result.get("headers") or {}):
+            raise InvalidArgument("cost was given both as an option and in headers")
+        result["headers"] = {**headers, COST: cost_header(cost)}
+    return result
 
 
 def merged(*layers: Mapping[str, Any]) -> dict[str, Any]:
-    """Combine options. A later layer overrides an earlier one, and adds to its headers."""
+    """Combine options. A later layer overrides an earlier one, but adds headers and costs."""
     result: dict[str, Any] = {}
     headers: dict[str, Any] = {}
     for layer in layers:
@@ -67,7 +79,9 @@ def merged(*layers: Mapping[str, Any]) -> dict[str, Any]:
                 result[other] = None  # both say when the retries end
         result |= layer
         if added := layer.get("headers"):
-            headers = {**headers, **added}
+            earlier, headers = headers.get(COST), {**headers, **added}
+            if isinstance(earlier, Mapping) and isinstance(later := added.get(COST), Mapping):
+                headers[COST] = {**earlier, **later}  # an omitted cost must not fall back to 1
     result["headers"] = headers
     return result
 

@@ -35,6 +35,7 @@ from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._text._warnings import warn
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
+from ..client._limit import Limit, limit_names
 from ..client._new_queues import SERVE_HINT, creation_order, may_not_create, with_create_hint
 from ..errors import InvalidArgument, InvalidState, NotAllowed
 from ..models import SentSignal
@@ -162,6 +163,7 @@ class Tasks(_Registry[S]):
             caller = sys._getframe(2).f_globals
         self._module: str = caller.get("__name__", "__main__")
         self._queue_settings: dict[str, dict[str, Any]] = {}
+        self._limits: dict[str, Limit] = {}
         self._clients: Clients = Clients(client, async_client, conn)
         self._own_clients = self._clients._given
         self._middleware = tuple(middleware)
@@ -193,15 +195,43 @@ class Tasks(_Registry[S]):
                 raise InvalidState("the tasks have no lifespan", hint=self._set_lifespan) from None
             raise
 
+    def limit(self, name: str, amount: int, per: timedelta) -> Limit:
+        """Declare a named limit, and return it for `queue`, the option `cost` and `PauseLimit`.
+
+        See `Client.create_limit` for the arguments. Whatever creates the missing queues first
+        creates the missing limits. Only `pgq migrate MODULE:TASKS` and Django's `migrate` change
+        an existing one, and a worker warns at its start if the values differ. Raises
+        InvalidArgument if the name is already declared with other values.
+        """
+        limit, origin = Limit(name, amount, per), origin_in(self._module)
+        is_changed = self._limits.get(name, limit) != limit
+        if is_changed and not origin.repeats(self._origins.get(("limit", name))):
+            raise InvalidArgument(f"limit {name} is already declared with other values")
+        self._limits[name], self._origins["limit", name] = limit, origin
+        return limit
+
     def queue(self, name: str, **settings: Any) -> None:
         """Declare a queue and its settings, which are the keywords of `Client.create_queue`.
 
         A worker creates the queue if it is missing. `pgq migrate MODULE:TASKS` also applies the
         settings to an existing queue: None restores a default, and an omitted setting keeps its
         value. A worker warns at its start if the settings differ and its role can see that.
+
+        `limits` holds `Limit` objects, or the names of limits that are declared or exist.
+
+        A worker does not serve a queue that lacks a declared `rate_limit`, `group_rate_limit` or
+        named limit. It logs an error, is not ready, and checks again every `poll_interval`. With
+        `until_idle` it raises InvalidState before it runs any job. Other values than the declared
+        ones are no obstacle, and a queue that has passed is not checked again.
         """
         if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")
+        if (limits := settings.get("limits")) is not None:
+            limits = list(limits) if isinstance(limits, Iterator) else limits
+            settings["limits"] = limit_names(limits)
+            for one in limits:
+                if isinstance(one, Limit):  # it may come from another Tasks object
+                    self.limit(one.name, one.amount, one.per)
         origin = origin_in(self._module)
         is_changed = self._queue_settings.get(name, settings) != settings
         if is_changed and not origin.repeats(self._origins.get(("queue", name))):
@@ -211,9 +241,14 @@ class Tasks(_Registry[S]):
     def create_queues(self, *, conn: Joinable | None = None) -> list[str]:
         """Create the missing queues, and return their names. Existing queues are not changed.
 
-        These are `queues`, the queues passed to `queue`, and their dead-letter queues. Raises
-        NotAllowed if the role lacks the admin capability.
+        These are `queues`, the queues passed to `queue`, and their dead-letter queues. The missing
+        named limits are created first. Raises NotAllowed if the role lacks the admin capability.
         """
+        for one in self._declared_limits():
+            try:
+                self._clients.sync.create_limit(one.name, one.amount, one.per, conn=conn)
+            except NotAllowed as error:
+                raise may_not_create(one.name, "limit") from error
         created = []
         for name, settings in self._creation_order().items():
             try:
@@ -225,6 +260,11 @@ class Tasks(_Registry[S]):
 
     async def async_create_queues(self, *, conn: AsyncJoinable | None = None) -> list[str]:
         """The asyncio version of `create_queues`."""
+        for one in self._declared_limits():
+            try:
+                await self._clients.async_.create_limit(one.name, one.amount, one.per, conn=conn)
+            except NotAllowed as error:
+                raise may_not_create(one.name, "limit") from error
         created = []
         for name, settings in self._creation_order().items():
             try:
@@ -492,6 +532,9 @@ class Tasks(_Registry[S]):
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         return dict(self._queue_settings)
 
+    def _declared_limits(self) -> list[Limit]:
+        return [self._limits[name] for name in sorted(self._limits)]
+
     def _creation_order(self) -> dict[str, dict[str, Any]]:
         return creation_order(self.queues, self._declared_settings())
 
@@ -515,6 +558,7 @@ class Tasks(_Registry[S]):
             has_chosen_queues=queues is not None,
             named_queues=self.queues,
             migrate_command=self._migrate_command(),
+            limits=self._declared_limits(),
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

@@ -184,7 +184,7 @@ class RunOnWait:
             reason = f"it is {job.state} in queue {job.queue}; " + (
                 "pass with_scheduled=True to run it early"
                 if job.state == "scheduled" and not worker.skipping.with_scheduled
-                else "check the drain's handlers and limit, and the queue's pause and rate limit"
+                else "check the drain's handlers and limit, and the queue's pause and limits"
             )
             if job.group_key is not None:
                 reason += f"; group {job.group_key!r} may also be paused or at its rate limit"

@@ -49,7 +49,7 @@ class Drained:
 
     @property
     def released(self) -> int:
-        """The number of runs that raised `Snooze` or `PauseGroup`, or will retry a step."""
+        """The number of runs that raised any kind of `Snooze`, or will retry a step."""
         return self._count("released")
 
     @property
@@ -98,9 +98,9 @@ def drain(
     number of runs. Without a limit, `Runaway` is raised if a job is still ready after 1000 runs.
 
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
-    then continue until the job succeeds or is dead-lettered. A timed pause of a queue or a group
-    is skipped in the same way, and so is the interval of a rate limit. Pauses
-    without an end still apply. Without `with_scheduled`, jobs over a rate limit stay in the queue.
+    then continue until the job succeeds or is dead-lettered. A timed pause of a queue, a group or a
+    named limit is skipped in the same way, and so is the interval of a rate or named limit. Pauses
+    without an end still apply. Without `with_scheduled`, jobs over a limit stay in the queue.
 
     A job that waits for a signal or sleeps is reported in the result's `waits`. `with_scheduled`
     skips sleeps, but never times out a `wait_for`. `time_out` names the waits and sleeps whose
@@ -108,7 +108,7 @@ def drain(
     role that owns the schema. For another role, a rate limit raises `Stalled`.
 
     A handler's exception settles the job and is recorded in the result. With `reraise=True` it is
-    then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze`, `PauseGroup` or
+    then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze`, `PauseGroup`, `PauseLimit` or
     `AbandonLease`. Exceptions that do not derive from `Exception`, such as KeyboardInterrupt and
     pytest's outcomes, always propagate.
 

@@ -107,3 +107,31 @@ def test_check_changes_nothing(app, database, conn):
 def test_another_release_is_rejected(app):
     assert_usage_error(f"migrate {app()} --to 0012")
     assert_usage_error(f"migrate {app()} --to base --downgrade")
+
+
+def test_it_applies_named_limits_and_so_repairs_a_worker(app, database, client):
+    def declaring(amount):
+        return app(f"limits=[tasks.limit('api', {amount}, timedelta(minutes=1))]")
+
+    def migrate(path):
+        return pgq(database, "migrate", path).out.splitlines()[1:]
+
+    def stored():
+        return [(one.amount, one.queues) for one in client.limits()]
+
+    migrate(app())
+    path = declaring(5)
+    failed = pgq(database, "migrate", path, "--check", fails=True)
+    assert "limits are not as declared: api; these queues are not as declared: mail" in failed.err
+    assert stored() == []
+    failed = pgq(database, "worker", path, "--queue", "m*", "--until-idle", fails=True)
+    assert f"pgq migrate {path}" in failed.err
+    assert stored() == [(5, [])]  # a worker creates a limit, but changes no queue
+    client.drop_limit("api")
+    assert migrate(path) == ["Created limit api", "Changed the settings of queue mail"]
+    pgq(database, "worker", declaring(5), "--until-idle")
+    done = pgq(database, "migrate", declaring(6), "--json")
+    assert json.loads(done.out)["limits"] == {"api": "changed"}
+    assert (migrate(app()), stored()) == (["The queues are as declared"], [(6, ["mail"])])
+    migrate(app("limits=None"))
+    assert stored() == [(6, [])]

@@ -103,3 +103,44 @@ def test_the_checks_take_as_many_queries_for_any_number_of_queues(project):
     """)
     few, many = map(int, done.stdout.split())
     assert few == many > 0
+
+
+def test_migrate_applies_named_limits_which_a_worker_requires(project):
+    project.write("shop/tasks.py", TASKS)
+    done = project.script("""
+        from datetime import timedelta
+        from django.core.management import call_command
+        from django.test import override_settings
+        from pgq_sql import InvalidState
+        from pgq_sql.django import _checks, client, tasks
+
+        hour = timedelta(hours=1)
+        tasks.limit("api", 5, hour)
+        call_command("migrate")
+        limits = {"api": {"amount": 7, "per": hour}, "new": {"amount": 1, "per": hour}}
+        queues = {"reports": {"limits": ["api", "new"]}}
+        with override_settings(PGQ={"LIMITS": limits, "QUEUES": queues}):
+            assert not list(_checks.setting_faults())
+            try:
+                tasks.worker().run(until_idle=True)
+            except InvalidState as error:
+                print(error.hint)
+            print([(one.amount, one.queues) for one in client.limits()])
+            call_command("migrate")
+            tasks.worker().run(until_idle=True)
+            print([(one.amount, one.queues) for one in client.limits()])
+        for bad in (
+            {"LIMITS": {"api": 5}},
+            {"LIMITS": {"api": {"amount": 5, "per": 60}}},
+            {"QUEUES": {"mail": {"limits": "api"}}},
+        ):
+            with override_settings(PGQ=bad):
+                (fault,) = _checks.setting_faults()
+    """)
+    assert {
+        "Created limit api",
+        "As a role with the admin capability, run: manage.py migrate",
+        "[(5, []), (1, [])]",
+        "Changed the settings of limit api",
+        "[(7, ['reports']), (1, ['reports'])]",
+    } <= set(done.stdout.splitlines())

@@ -20,6 +20,7 @@ from pgq_sql import (
     Consumer,
     DeadLetter,
     PauseGroup,
+    PauseLimit,
     QueueNotFound,
     Retry,
     Snooze,
@@ -120,8 +121,9 @@ class TestProcess:
             (Retry(), "retry"),
             (Snooze(timedelta(hours=1)), "snooze"),
             (PauseGroup(timedelta(hours=1)), "pause_group"),
+            (PauseLimit("api", timedelta(hours=1)), "pause_limit"),
         ],
-        ids=["Retry", "Snooze", "PauseGroup"],
+        ids=["Retry", "Snooze", "PauseGroup", "PauseLimit"],
     )
     def test_retry_and_snooze_are_not_errors(self, client, spans, error, disposition):
         def handle(job):

@@ -273,6 +273,22 @@ def test_worker_of_tasks_creates_only_the_queues_of_its_shard(cluster, client, t
         client.drop_queue(queue)
 
 
+def test_worker_of_tasks_creates_no_second_limit(cluster, client):
+    tasks = Tasks(client)
+    for queue, shard in (("near", 0), ("split", 1)):
+        tasks.task(queue, queue=queue)(lambda: None)
+        tasks.queue(queue, limits=[tasks.limit("provider", 5, HOUR)])
+        pgq(cluster.dsn, "router", "place", queue, str(shard))
+    pgq(cluster.dsn, "router", "place", "--limit", "provider", "0")
+    for queues in (["q1", "split"], ["near"]):
+        tasks.worker(queues, find_shard=True).run(until_idle=True)
+    assert [(one.name, one.queues) for one in client.limits()] == [("provider", ["near"])]
+    with client.shard_client("q1") as shard:
+        assert shard.limits() == []
+    client.drop_queue("near")
+    client.drop_limit("provider")
+
+
 def test_child_processes_use_the_shard(cluster, client, tmp_path):
     (tmp_path / "app.py").write_text(
         "def run(job):\n    with job.transaction(): pass\nhandlers = {'q2': run}"

@@ -1,4 +1,4 @@
-"""The helpers that skip delays also skip the rate limits of queues and groups."""
+"""The helpers that skip delays also skip the rate limits of queues and groups, and named limits."""
 
 import asyncio
 from contextlib import nullcontext
@@ -21,12 +21,14 @@ RATES = {
     "parallel group": GROUP | {"group_limit": UNLIMITED},
     "both": QUEUE | GROUP,
     "one group": {},
+    "named": {"limits": ["api"]},
 }
 ATTEMPTS = [1, 2, 3, 4, 5]
 
 
 @pytest.fixture(autouse=True, params=RATES)
 def limited(request, client):
+    client.create_limit("api", 2, HOUR)
     client.alter_queue("q", max_attempts=5, retry_delay=HOUR, **RATES[request.param])
     if request.param == "one group":
         client.set_group_limits("q", "a", rate_limit=2, rate_interval=HOUR)
@@ -127,7 +129,7 @@ def test_another_role_is_told_of_the_limit(client, role, in_transaction):
     with (
         Client(dsn) as other,
         psycopg.connect(dsn) if in_transaction else nullcontext() as conn,
-        pytest.raises(Stalled, match=r"rate.limit of 2"),
+        pytest.raises(Stalled, match=r"limit.* of 2"),
     ):
         drain(other, {"q": fail}, with_scheduled=True, conn=conn)
 

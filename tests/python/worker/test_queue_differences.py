@@ -68,10 +68,14 @@ def differing(warning):
 
 
 def test_the_command_applies_every_setting(start, client):
-    (warning,) = start(**MANY, options=OPTIONS)
-    assert differing(warning) == {*MANY, *OPTIONS}
-    apply(client, **MANY, options=OPTIONS)
-    assert start(**MANY, options=OPTIONS) == []
+    for name in "ab":
+        client.create_limit(name, 1, HOUR)
+    # The worker would not serve a queue that lacks them.
+    client.alter_queue("q", rate_limit=1, group_rate_limit=1, limits=["a", "b"])
+    (warning,) = start(**MANY, limits=["a"], options=OPTIONS)
+    assert differing(warning) == {*MANY, "limits", *OPTIONS}
+    apply(client, **MANY, limits=["b", "a"], options=OPTIONS)
+    assert start(**MANY, limits=["b", "a"], options=OPTIONS) == []
 
 
 def test_the_command_keeps_settings_beside_retry_for(start, client):

@@ -74,9 +74,10 @@ def migrate(
 
     The change is one transaction, after which the command repairs the indexes.
 
-    With MODULE:TASKS, a second transaction creates the tasks' missing queues and applies their
-    declared settings. The database and the schema default to those of the tasks' client, or to
-    PGQ_DSN if that client uses a pool. On a router, only the queues change, one at a time.
+    With MODULE:TASKS, a second transaction creates the tasks' missing named limits and queues, and
+    applies their declared settings. The database and the schema default to those of the tasks'
+    client, or to PGQ_DSN if that client uses a pool. On a router, only the limits and queues
+    change, one at a time.
     """
     _validate_target(to, check=check, downgrade=downgrade)
     if check and (shard is not None or unlogged):
@@ -99,7 +100,7 @@ def _migrate_tasks(
 
     if host := current_host.get():
         fail(f"{host.name} migrate takes no argument. It applies the project's queues.", USAGE)
-    queues = declared_queues.load_declarations(ctx, reference)
+    declared = declared_queues.load_declarations(ctx, reference)
     if declared_queues.is_router(ctx, reference):
         ctx.reject("on a router", "check", "shard", "unlogged")
         schema = Result({"schema": ctx.schema}, f'schema "{escape(ctx.schema)}" is a router')
@@ -107,16 +108,19 @@ def _migrate_tasks(
         schema = migrate_schema()
     else:
         _check(ctx, _install.resolve(_install.HEAD))
-        if pending := ", ".join(declared_queues.apply(ctx, queues, keep=False)):
-            fail(
-                f"these queues are not as declared: {pending}. Run: pgq migrate {reference}", FAILED
-            )
+        limits, queues = declared_queues.apply(ctx, declared, keep=False)
+        if pending := "; ".join(
+            f"these {kind} are not as declared: {', '.join(names)}"
+            for kind, names in (("limits", limits), ("queues", queues))
+            if names
+        ):
+            fail(f"{pending}. Run: pgq migrate {reference}", FAILED)
         return None
-    changes = declared_queues.apply(ctx, queues, keep=True)
+    limits, queues = declared_queues.apply(ctx, declared, keep=True)
     assert isinstance(schema.value, dict)
     assert isinstance(schema.text, str)
-    lines = describe_changes(changes) or ["The queues are as declared"]
-    return Result({**schema.value, "queues": changes}, [schema.text, *lines])
+    lines = describe_changes(limits, queues) or ["The queues are as declared"]
+    return Result({**schema.value, "limits": limits, "queues": queues}, [schema.text, *lines])
 
 
 def _migrate_schema(

@@ -4,21 +4,21 @@ import os
 
 import typer
 
-from ..._addon_support._task_registry import declared_queues, given_client
+from ..._addon_support._task_registry import Declarations, declarations, given_client
 from ..._db._router_guard import IS_ROUTER, marker
 from ..._schema import _install
 from ...client._internal import database_of
-from ...client._new_queues import QueueChanges, QueueSettings, apply_settings
+from ...client._new_queues import QueueChanges, apply_limits, apply_settings
 from .._command import Invocation
 from .._connection import connection_hint, open_client
 from .._input.handlers import load_tasks, reporting_exits
 
 
-def load_declarations(ctx: Invocation, reference: str) -> QueueSettings:
-    """Return the queues of the tasks, and point the command at the database of their client."""
+def load_declarations(ctx: Invocation, reference: str) -> Declarations:
+    """Return the limits and queues of the tasks, and point the command at their database."""
     tasks = load_tasks(reference)
     with reporting_exits(f"loading the tasks of {reference} failed"):
-        queues = declared_queues(tasks)
+        declared = declarations(tasks)
     client = given_client(tasks)
     if not ctx.is_given("schema"):
         ctx.schema = client.schema
@@ -30,7 +30,7 @@ def load_declarations(ctx: Invocation, reference: str) -> QueueSettings:
             ctx.dsn = dsn
         else:
             raise typer.BadParameter(f"the client of {reference} uses a pool, so pass --dsn")
-    return queues
+    return declared
 
 
 def is_router(ctx: Invocation, reference: str) -> bool:
@@ -42,10 +42,13 @@ def is_router(ctx: Invocation, reference: str) -> bool:
     return bool(found)
 
 
-def apply(ctx: Invocation, queues: QueueSettings, *, keep: bool) -> QueueChanges:
-    """Create and update the queues in one transaction, which commits only with `keep`."""
+def apply(
+    ctx: Invocation, declared: Declarations, *, keep: bool
+) -> tuple[QueueChanges, QueueChanges]:
+    """Apply the limits and then the queues in one transaction, which commits only with `keep`."""
+    limits, queues = declared
     with open_client(ctx.dsn, ctx.login, ctx.schema, "admin") as client:
         if client.is_router():  # each of its calls commits by itself
-            return apply_settings(client, queues, None)
+            return apply_limits(client, limits, None), apply_settings(client, queues, None)
         with database_of(client).transaction() as conn, conn.transaction(force_rollback=not keep):
-            return apply_settings(client, queues, conn)
+            return apply_limits(client, limits, conn), apply_settings(client, queues, conn)

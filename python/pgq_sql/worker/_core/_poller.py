@@ -27,6 +27,8 @@ class QueuePoller:
     """The name or pattern through which the worker serves the queue."""
     awaits_transaction: Callable[[str], bool] = lambda _: False
     """Returns whether a running handler of the named queue is waiting for a transaction."""
+    is_barred: Callable[[str], bool] = lambda _: False
+    """Returns whether a claim from the named queue would ignore a limit or its pause."""
     transactional_tasks: frozenset[str] = frozenset()
     """The tasks that need one of the worker's transactions in order to start."""
     transactional: Transactional = "none"
@@ -51,7 +53,8 @@ class QueuePoller:
         if self.awaits_transaction(self.name):
             # Further jobs could wait too, and would then start together despite a rate limit.
             return 0
-        limit = self.consumer.limit if self.is_served else 0
+        is_open = self.is_served and not self.is_barred(self.name)
+        limit = self.consumer.limit if is_open else 0
         return math.inf if limit is None else limit - self.running
 
     def is_due(self, now: float, settlements: Sequence[Settlement]) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from .._job._held_job import HeldJob
@@ -26,6 +26,15 @@ class Sweeps(Protocol):
     def close(self) -> None: ...
 
 
+class Limits(Protocol):
+    """Finds the queues that lack a declared limit, from which the worker must not claim."""
+
+    unserved: frozenset[str]
+    faults: Mapping[str, str]
+
+    def close(self) -> None: ...
+
+
 class Services(NamedTuple):
     """The services of one run of a worker."""
 
@@ -33,6 +42,7 @@ class Services(NamedTuple):
     """Runs before the first claim. It receives the queues, and whether they must exist."""
     stop_declaring: Callable[[], None]
     """Ends the wait of the schedules whose queues were missing."""
+    limits: Limits
     reports: Reports
     sweeps: Sweeps
     result_dropped: Callable[[HeldJob], None]

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeAlias
+
+from ...client._limit import MIN_DURATION, Limit, limit_names
 
 Pause: TypeAlias = timedelta | datetime
 """The duration or the end of a group's pause."""
@@ -19,8 +22,8 @@ class Retry(Exception):
     Like `DeadLetter`, it stores a traceback only if it is raised `from` another exception.
 
     In an exception group, the first of these decides the outcome: `DeadLetter` or `dead_letter_on`,
-    `Retry`, any other exception, `AbandonLease`, `PauseGroup`, `Snooze`. Among equals, the longest
-    delay applies. The first line of the stored error names the group's causes.
+    `Retry`, any other exception, `AbandonLease`, `PauseLimit`, `PauseGroup`, `Snooze`. Among
+    equals, the longest delay applies. The first line of the stored error names the group's causes.
     """
 
     __module__ = "pgq_sql"
@@ -66,6 +69,38 @@ class PauseGroup(Snooze):
         super().__init__(pause_as_delay(pause))
         self.args = (f"group paused {'for' if until is None else 'until'} {pause}",)
         self.duration, self.until = duration, until
+
+
+class PauseLimit(Snooze):
+    """Raise in a handler to pause one or several named limits for `duration`.
+
+    No queue that uses one of them starts a job until then. The job keeps its attempt, and is
+    released after the pause has been committed. This needs only the capability `worker`.
+
+    A longer pause is not shortened. A duration below 1 ms, even a negative one, counts as 1 ms, so
+    it never resumes a limit. The worker logs an error for a limit that does not exist, and pauses
+    the others. A job whose queue uses none of the limits is snoozed for `duration`.
+    """
+
+    __module__ = "pgq_sql"
+
+    def __init__(self, limits: Limit | str | Iterable[Limit | str], duration: timedelta) -> None:
+        self.limits = tuple(limit_names([limits] if isinstance(limits, Limit | str) else limits))
+        if not self.limits:
+            raise ValueError("PauseLimit requires at least one limit")
+        self.duration = checked_limit_pause(duration)
+        super().__init__(self.duration)
+        self.args = (f"limit {', '.join(self.limits)} paused for {self.duration}",)
+
+
+@dataclass(slots=True)
+class LimitPause:
+    """The pause of named limits that a settlement carries."""
+
+    names: tuple[str, ...]
+    duration: timedelta
+    queues: frozenset[str]
+    """The queues that are known to be affected. The worker does not claim from them meanwhile."""
 
 
 class Postponed(Snooze):
@@ -146,16 +181,18 @@ def deciding_member(
     def precedence(one: BaseException) -> tuple[int, timedelta]:
         match one:
             case Retry():
-                return 4, one.delay or timedelta(0)
+                return 5, one.delay or timedelta(0)
             case DeadLetter():
-                return 5, timedelta(0)
+                return 6, timedelta(0)
+            case PauseLimit():
+                return 2, one.delay
             case PauseGroup():
                 return 1, one.delay
             case Snooze():
                 return 0, one.delay
             case AbandonLease():
-                return 2, timedelta(0)
-        return 5 if is_fatal(one) else 3, timedelta(0)
+                return 3, timedelta(0)
+        return 6 if is_fatal(one) else 4, timedelta(0)
 
     if not isinstance(error, BaseExceptionGroup):
         return error
@@ -189,6 +226,13 @@ def checked_pause(duration: object, until: object) -> Pause:
     if abs(until - datetime.now(UTC)) > MAX_DELAY:
         raise ValueError(f"until must be within 285 years from now, not {until}")
     return until.astimezone(UTC)
+
+
+def checked_limit_pause(duration: object) -> timedelta:
+    """Return the duration of a limit's pause. It is never zero, which would resume the limit."""
+    if isinstance(duration, timedelta):
+        duration = max(duration, MIN_DURATION)
+    return checked_delay(duration, "duration")
 
 
 def pause_as_delay(pause: Pause) -> timedelta:

@@ -11,6 +11,7 @@ from typing import Literal, TypeAlias
 
 from ..._db._json import NULL, dumps
 from ..._db._statements import JsonText
+from ...client._limit import limit_names
 from ...errors import HandlerTimeout
 from ...models import Unreadable
 from ._claim import END, HELD, SETTLING, Event
@@ -21,8 +22,10 @@ from ._outcomes import (
     AbandonLease,
     DeadLetter,
     JobWaiting,
+    LimitPause,
     Pause,
     PauseGroup,
+    PauseLimit,
     Postponed,
     RecordedRetry,
     Retry,
@@ -30,6 +33,7 @@ from ._outcomes import (
     StepFailed,
     UnknownTask,
     checked_delay,
+    checked_limit_pause,
     checked_pause,
     consists_of,
     deciding_member,
@@ -64,8 +68,8 @@ class Settlement:
     """The import path of the exception's class."""
     logged: str | None = None
     """The outcome that was logged when the handler failed."""
-    pause: Pause | None = None
-    """The pause of the job's group, until it has been sent."""
+    pause: Pause | LimitPause | None = None
+    """The pause of the job's group or of named limits, until it has been sent."""
     is_retry: bool = False
     """Whether a release follows a failure: `error`, or one that the handler has recorded."""
     is_postponed: bool = False
@@ -259,6 +263,11 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
     chosen = deciding_member(error, dead_letters)
     if isinstance(chosen, PauseGroup):
         return _paused(job, checked_pause(chosen.duration, chosen.until))
+    if isinstance(chosen, PauseLimit):
+        # The application may have changed the attributes.
+        names, duration = tuple(limit_names(chosen.limits)), checked_limit_pause(chosen.duration)
+        pause = LimitPause(names, duration, frozenset([job.queue]))
+        return Settlement(job, "ack" if job._claim.is_acked else "release", pause=pause)
     if job._claim.is_acked:
         return _failed(job, "ack", error, describe(error))
     if (requested := _requested(job, error, chosen)) is not None:

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
-from ...client._new_queues import QueueSettings
+from ...client._new_queues import QueueSettings, declared_limit_names
 from ...errors import NotAllowed
 from .._core._access import DatabaseAccess
 from .._core._exchange import UNAVAILABLE
@@ -15,7 +15,14 @@ from .._options import Options
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
-from ._new_queues import create_queues, queues_of_schedule, queues_of_tasks, without_existing
+from ._new_queues import (
+    create_limits,
+    create_queues,
+    missing_limits,
+    queues_of_schedule,
+    queues_of_tasks,
+    without_existing,
+)
 from ._schedules import declare_schedules
 
 # `set_shard` limits the job ids to a range below 2^53.
@@ -33,7 +40,7 @@ class MissingQueues:
         self.queues: QueueSettings = {}
 
     def create(self) -> None:
-        """Create the missing queues if the worker may. Otherwise log what to run."""
+        """Create the missing limits and queues if the worker may. Otherwise log what to run."""
         access, tasks, placed = self._access, self._options.tasks, self._options.placed_queues
         if tasks is None:
             return
@@ -41,8 +48,20 @@ class MissingQueues:
         here = {name: named[name] for name in named if placed is None or name in placed}
         try:
             self.queues = without_existing(access, here)
+            limits = missing_limits(access, self._options)
         except NotAllowed:
             return  # the role may not claim either, which the first claim reports
+        # A second limit of the same name would allow its amount again, so only a router places one.
+        if limits and placed is None and not self._is_shard():
+            try:
+                create_limits(access.client, limits, access.connection)
+            except NotAllowed:
+                log.error(
+                    "the role may not create these missing limits: %s. As a role with the admin"
+                    " capability, run: %s",
+                    ", ".join(one.name for one in limits),
+                    tasks.migrate_command,
+                )
         if not self.queues:
             return
         if placed is None and self._is_shard():
@@ -52,8 +71,14 @@ class MissingQueues:
                 ", ".join(self.queues),
             )
             return
+        # If the router has placed a queue's limit on another shard, the migration explains that.
+        elsewhere = set() if placed is None else {one.name for one in limits}
+        skipped = {
+            name: one for name, one in self.queues.items() if elsewhere & declared_limit_names(one)
+        }
         try:
-            create_queues(access.client, self.queues, access.connection)
+            wanted = {name: one for name, one in self.queues.items() if name not in skipped}
+            create_queues(access.client, wanted, access.connection)
         except NotAllowed:
             log.error(
                 "the role may not create these missing queues: %s. Their jobs and schedules start"
@@ -62,7 +87,7 @@ class MissingQueues:
                 tasks.migrate_command,
             )
         else:
-            self.queues = {}
+            self.queues = skipped
 
     def declarable(self) -> Options:
         """Return the worker's options without the schedules that wait for a queue."""

@@ -4,18 +4,25 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from typing import TypeAlias
 
 from ..._db._statements import text_array
 from ...client import Client
 from ...client._internal import database_of
-from ...errors import InvalidArgument
+from ...client._new_queues import declared_limit_names
+from ...errors import InvalidArgument, NotAllowed
 from ...models import ShardAddress
 from .._job._consumers import is_pattern
 from .._options import Options, Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage, needs_migration
-from ._new_queues import create_queues, needed_queues, queues_of_tasks
+from ._new_queues import (
+    create_limits,
+    create_queues,
+    needed_queues,
+    queues_of_tasks,
+)
 
 STOP_CHECK_INTERVAL = 0.05
 Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...], frozenset[str]]
@@ -71,7 +78,10 @@ def _look_up(router: Client, queues: Collection[str], options: Options) -> Place
             hint="Run a worker for each shard.",
         )
     (shard,) = found
+    limits = options.tasks.limits if options.tasks else ()
     if options.create_queues:
+        with suppress(NotAllowed):  # this matters only if a queue is missing, which is reported
+            create_limits(router, limits)
         # The router places each queue, including those of schedules on other shards.
         create_queues(router, needed_queues(queues, options))
     log.info("connecting to shard %d", shard.shard)
@@ -82,8 +92,13 @@ def _look_up(router: Client, queues: Collection[str], options: Options) -> Place
             local.append(schedule)
         else:
             log.info("schedule %s: skipped, because its queue is on another shard", schedule.name)
-    of_tasks = _shards(router, queues_of_tasks(options))
-    return shard, tuple(local), frozenset(name for name in of_tasks if of_tasks[name] == shard)
+    of_tasks = queues_of_tasks(options)
+    placed = frozenset(name for name, one in _shards(router, of_tasks).items() if one == shard)
+    # The other limits may be on a shard that is down, which must not delay this worker.
+    used = {name for queue in placed for name in declared_limit_names(of_tasks[queue])}
+    with suppress(NotAllowed):
+        create_limits(router, [one for one in limits if one.name in used])
+    return shard, tuple(local), placed
 
 
 def _shards(router: Client, queues: Collection[str]) -> dict[str, ShardAddress]:
