@@ -120,6 +120,9 @@ def test_router_forwards_to_upgraded_shards(
             assert ("Upgrade the package" if added else f"at release {NEWEST}") in output
             assert upgrade_router(router) == client.schema_version() == NEWEST
             assert {job.queue for job in client.list_jobs()} == {"before", "after", "moved"}
+            client.set_limit("calls", 1, timedelta(days=1))
+            client.alter_queue("before", limits=["calls"])
+            assert [list(limit.queues) for limit in client.limits()] == [["before"]]
 
 
 def test_worker_runs_the_tasks_of_the_current_package(package, database, client):
