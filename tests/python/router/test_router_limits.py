@@ -9,6 +9,7 @@ import pytest
 from pgq_sql import Client, InvalidArgument, InvalidState, router
 from pgq_sql.router._move import _Move
 from pgq_sql.router._move_shard import MoveShard
+from pgq_sql.tasks import Tasks
 from support.commands.cli import pgq
 from support.postgres.cluster import new_shard
 from support.postgres.servers import wait_for_lock
@@ -48,6 +49,21 @@ def test_limits_and_their_queue_need_no_placement(cluster):
     with Client(cluster.dsn) as client:
         assert client.create_queue("q", options={"limits": ["calls", "tokens"]})
     assert names(cluster) == [["calls", "tokens"], [], []]
+
+
+def test_a_worker_creates_its_declared_limit_on_the_placed_shard(cluster):
+    router.place(cluster.dsn, "calls", 2, limit=True)
+    router.place(cluster.dsn, "embed", 2)
+    with Client(cluster.dsn) as client:
+        tasks = Tasks(client)
+        calls = tasks.limit("calls", 9, DAY)
+        tasks.queue("embed", limits=[calls])
+        task = tasks.task("embed", queue="embed")(lambda: None)
+        tasks.worker(find_shard=True).run(until_idle=True)
+        task.using(cost={calls: 4}).enqueue()
+        tasks.worker(find_shard=True).run(until_idle=True)
+        assert [limit.used for limit in client.limits()] == [4]
+    assert names(cluster) == [[], [], ["calls"]]
 
 
 def test_a_queue_cannot_use_a_limit_of_another_shard(cluster, front):
