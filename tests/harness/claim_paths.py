@@ -39,7 +39,7 @@ PATHS = {
     "plain": _PLAIN,
     "groups with one slot": f"{_IN_ORDER} and {_ran('_first_in_groups')}",
     "groups with several slots": f"{_IN_ORDER} and not {_ran('_first_in_groups')}",
-    "ungrouped jobs in rounds": f"{_within('_claim_in_rounds')} and not {_GROUPED}",
+    "ungrouped jobs in rounds": f"{_within('_lease_in_rounds')} and not {_GROUPED}",
     "widened scan": "strpos(ran, ' widened ') > 0",
     "round robin": f"{_GROUPED} and {_ran('_scan_in_turn')}",
     "group batch": f"{_GROUPED} and {_ran('_choose_batch')}",

@@ -13,7 +13,7 @@
  *
  * Steps and their SQL functions:
  *   `producer`: enqueue
- *   `lease_next`: _scan_by_run_time, _next_in_groups, _claim_in_rounds
+ *   `lease_next`: _scan_by_run_time, _next_in_groups, _lease_in_rounds
  *   `park_backlog`: _park_blocked_groups, _park_group_jobs
  *   `retry_unparks`: _retry_unparks
  *   `finisher`: ack, cancel, retry_many, _release_keys_and_slots
@@ -198,7 +198,7 @@ inline lease_next() {
   }
 }
 
-/* One round of _claim_in_rounds. `atomic` joins a statement with the local tests after it. */
+/* One round of _lease_in_rounds. `atomic` joins a statement with the local tests after it. */
 inline claim() {
   do
   :: atomic { lease_next(); if :: taken -> taken = 0; break :: else fi };

@@ -2,9 +2,9 @@
 -- limits allow.
 --
 -- Locks:  as _lock_limit_usage; tries _named_limit_lock_key for each named limit, held until the
---         transaction ends; as _claim_in_rounds.
--- Raises: as _claim_in_rounds.
--- Notes:  The arguments are those of _claim_in_rounds.
+--         transaction ends; as _lease_in_rounds.
+-- Raises: as _lease_in_rounds.
+-- Notes:  The arguments are those of _lease_in_rounds.
 create or replace function _claim_under_limits(
   queue text,
   worker text,
@@ -79,13 +79,13 @@ begin
 
   -- 3. Lease the jobs, and count them toward the queue's own limits.
   if state.queue_id is null then
-    return query select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
+    return query select * from _lease_in_rounds(queue, worker, n, visibility_timeout, max_bytes,
       together, popping, has_side_rows, write_limit, limits);
     return;
   end if;
   return query
   with claimed as materialized (
-    select * from _claim_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
+    select * from _lease_in_rounds(queue, worker, n, visibility_timeout, max_bytes, together,
       popping, has_side_rows, write_limit, limits)
   ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted, counted_for)

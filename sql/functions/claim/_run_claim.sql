@@ -1,8 +1,8 @@
 -- _run_claim: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
 --
 -- Locks:  as _begin_claim; the claimed rows (SKIP LOCKED); as _claim_under_limits,
---         _claim_in_rounds, _release_suspects and _claim_after_suspects.
--- Raises: as _begin_claim and _claim_in_rounds.
+--         _lease_in_rounds, _release_suspects and _claim_after_suspects.
+-- Raises: as _begin_claim and _lease_in_rounds.
 -- Notes:  `max_bytes` is as in settle_and_claim.
 --         `together` takes the jobs from one group, for claim_group.
 --         `write_limit` is the _new_write_limit of a call that makes several claims.
@@ -45,7 +45,7 @@ begin
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   elsif target.has_groups or together then
-    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+    return query select * from _lease_in_rounds(queue, worker, target.max_jobs,
       target.custom_timeout, max_bytes, together, popping, target.has_side_rows,
       target.write_limit);
   else

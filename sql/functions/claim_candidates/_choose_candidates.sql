@@ -1,4 +1,4 @@
--- _choose_candidates: selects the jobs that one round of _claim_in_rounds should try to lease.
+-- _choose_candidates: selects the jobs that one round of _lease_in_rounds should try to lease.
 --
 -- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
 --         _choose_batch.

@@ -49,7 +49,7 @@ EQUIVALENT = {
     "_has_late_jobs/comparison/(j.run_at, j.id) < (m.head, m.head_id)": (
         "_first_due_at also finds the job at the head"
     ),
-    "_claim_in_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
+    "_lease_in_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_dependencies/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",

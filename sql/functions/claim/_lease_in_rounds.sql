@@ -1,4 +1,4 @@
--- _claim_in_rounds: claims up to n jobs from a queue with groups or limits. `has_side_rows` means
+-- _lease_in_rounds: claims up to n jobs from a queue with groups or limits. `has_side_rows` means
 -- that the queue may have dependencies or a max_run_time. `limits` are its named limits, whose
 -- locks the caller holds, or null. The other arguments are as in _run_claim.
 --
@@ -7,7 +7,7 @@
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
 --         rounds.
-create or replace function _claim_in_rounds(
+create or replace function _lease_in_rounds(
   queue text,
   worker text,
   n integer,
@@ -79,12 +79,12 @@ begin
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_in_rounds.worker,
+        worker = _lease_in_rounds.worker,
         lease_until = least(
           chosen.clock + coalesce(
-            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
-              _claim_in_rounds.worker, chosen.clock)),
-            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            (select _note_custom_lease(_lease_in_rounds.visibility_timeout, target.id,
+              _lease_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_lease_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
             _job_timeout(j, target.version, target.visibility_timeout)),
           _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
@@ -115,7 +115,7 @@ begin
         j.lease_until, j.last_error, j.parent_id, j.children
     )
     select
-      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _lease_in_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -128,7 +128,7 @@ begin
     -- One suspect affects all rows, because the later jobs of its group are released with it.
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
-        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+        array(select a.id from claimed a), _lease_in_rounds.worker))::bigint[])
     -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
     -- have a lower priority, or a later run_at from an unpark or a retry.
     window earlier_in_group as (
