@@ -26,10 +26,10 @@ AMOUNTS = {"requests": 12, "tokens": 1000}
 """The largest amounts. An administrator lowers them from time to time."""
 BACKLOG = 5
 """The producer fills each queue to this number of jobs."""
-STARVED = 20 * AMOUNTS["tokens"]
+STARVED = 10 * AMOUNTS["tokens"]
 """A job has starved if newer jobs used more tokens than this before its first claim.
 
-It follows up to four jobs of its queue, and each can lose a few windows to the other queues.
+It follows up to four jobs of its queue, and each can lose about two windows to the other queues.
 """
 
 # Times in seconds.

@@ -11,7 +11,7 @@ A trigger records each lease in the claim's transaction, with the costs from the
 checks read no table of the limits. The window that ends with a claim must stay within the largest
 amount that may have applied to that claim, and an oversized job must be alone in it. A claim is
 checked against a pause if it began after the pause was committed and returned before the resume
-began. A job has starved if newer jobs used more than 20 times the amount before its first claim.
+began. A job has starved if newer jobs used more than 10 times the amount before its first claim.
 Each job whose producer saw its commit must be claimed and acked.
 
 The checks concern claims, not the times at which handlers begin.
