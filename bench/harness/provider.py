@@ -65,7 +65,7 @@ def mock_provider(pause_every: float) -> Iterator[Provider]:
                 self.send_response(204)
             self.end_headers()
 
-        def log_message(self, format: str, *args: object) -> None:
+        def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
             """Log nothing."""
 
     class Server(ThreadingHTTPServer):

@@ -7,10 +7,10 @@ from datetime import timedelta
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
-from pgq_sql import PauseLimit
+from pgq_sql import Client, PauseLimit
 from pgq_sql.tasks import Tasks
 
-tasks = Tasks()
+tasks = Tasks(Client())
 requests = tasks.limit("requests", 20, timedelta(seconds=1))
 tokens = tasks.limit("tokens", int(os.environ["BENCH_TOKENS"]), timedelta(seconds=6))
 tasks.queue("plain", limits=[requests, tokens])
