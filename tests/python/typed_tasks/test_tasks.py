@@ -194,7 +194,7 @@ def test_a_missing_result_differs_from_none(client, database, tasks, work, dumps
 
 def test_tasks_accept_every_option_of_enqueue():
     names = inspect.signature(Client.enqueue).parameters.keys() - {"self", "payload", "conn"}
-    assert JobOptions.__annotations__.keys() == names
+    assert JobOptions.__annotations__.keys() == names | {"cost"}
 
 
 def test_options_and_batches(client, conn, tasks):

@@ -112,9 +112,9 @@ def test_a_pause_needs_only_the_worker_capability(client, limited, as_role):
 
     client.enqueue("q")
     info = as_role("worker").info
-    with Client(make_conninfo(info.dsn, password=info.password)) as own:
-        with running(worker := Worker(own, {"q": throttle})):
-            wait_until(lambda: worker.report.released == 1)
+    own = Client(make_conninfo(info.dsn, password=info.password))
+    with own, running(worker := Worker(own, {"q": throttle})):
+        wait_until(lambda: worker.report.released == 1)
     assert client.limits()[0].paused
 
 
