@@ -48656,9 +48656,12 @@ begin
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if run_at <= _now() then
+    if due = 'infinity' then
+      -- A named limit is paused without end. As in a paused queue, the consumer is idle.
+      run_at := null;
+    elsif run_at <= _now() then
       outcome := 'blocked';
-      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+      run_at := case when delay_ms > 0 then due end;
     end if;
   end if;
 
@@ -48903,7 +48906,7 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+tick, or until a job is due and the limits of its queue allow it to start. There are three
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has

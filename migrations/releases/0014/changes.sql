@@ -4939,9 +4939,12 @@ begin
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if run_at <= _now() then
+    if due = 'infinity' then
+      -- A named limit is paused without end. As in a paused queue, the consumer is idle.
+      run_at := null;
+    elsif run_at <= _now() then
       outcome := 'blocked';
-      run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+      run_at := case when delay_ms > 0 then due end;
     end if;
   end if;
 
@@ -8044,6 +8047,35 @@ Example:
   select job_id, outcome
   from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
   -- 2 | cancelled
+$comment$;
+
+comment on function claim_delay_ms is $comment$
+Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
+
+The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
+tick, or until a job is due and the limits of its queue allow it to start. There are three
+special cases:
+
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due. This includes a job that a long transaction has committed, and that
+  no claim has found yet.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
+
+Arguments:
+  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
+    result is the shortest delay of the matching queues.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('reports');
+  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
+  -- 5000
 $comment$;
 
 create or replace function count_matching(filter jsonb, bound integer default null)

@@ -49,7 +49,7 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+tick, or until a job is due and the limits of its queue allow it to start. There are three
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has

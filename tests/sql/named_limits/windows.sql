@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
-select plan(42);
+select plan(43);
 
 -- The window is 10% longer than declared, by at most one second.
 select set_limit('tokens', 100, '5 s');
@@ -97,6 +97,9 @@ select pg_temp.put('q', '7');
 select pg_temp.after(10000);
 select is(pg_temp.take(), '', 'a pause without a duration has no end');
 select is(claim_delay_ms('q', 60000), 60000, 'the consumer sleeps');
+select results_eq(
+  $$select outcome, run_at from settle_and_claim('{q}', 'w', options => '{"next_claim": true}')$$,
+  $$values ('idle', null::timestamptz)$$, 'as in a paused queue');
 select is(pause_limit('tokens', '0'), true, 'zero resumes');
 select is(pg_temp.take(), '7', 'the job then starts');
 
