@@ -581,7 +581,7 @@ set local pgq_install.added_functions = '{
 "_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
 "_reserve_outbox_keys(queue,jsonb[])",
-"_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
+"_reserved_for_others(jsonb,bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restart_period(declared_schedule,boolean,timestamp with time zone)",
@@ -680,7 +680,7 @@ set local pgq_install.added_functions = '{
 "_unreported_declarers(declared_schedule)", "_until_cause_ends()",
 "_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
-"_valid_places(limit_place[],timestamp with time zone)", "_version_timeout(bigint)",
+"_valid_places(jsonb,timestamp with time zone)", "_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)",
 "_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
@@ -1401,39 +1401,17 @@ comment on table limit_pause is 'Pauses of named limits. Written by pause_limits
 comment on column limit_pause.name is 'Name of the limit.';
 comment on column limit_pause.until is 'End of the pause, or infinity.';
 
--- limit_place: the place of a queue in the line of a named limit.
---
--- A queue takes a place in the lines of all its limits when its next job does not fit. The queues
--- behind it leave room for that job, so a stream of cheap jobs cannot starve an expensive one.
-create type limit_place as (
-  queue_id bigint,
-  job_id bigint,
-  cost bigint,
-  priority integer,
-  since timestamptz,
-  fits_at timestamptz
-);
-
-comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
-comment on column limit_place.queue_id is 'Id of the queue.';
-comment on column limit_place.job_id is 'The job at which claims from the queue stop.';
-comment on column limit_place.cost is 'Cost of the job for this limit.';
-comment on column limit_place.priority is 'Priority of the job, which orders the line.';
-comment on column limit_place.since is
-  'When the queue took the place, which orders the places of one priority.';
-comment on column limit_place.fits_at is
-  'The earliest time at which the job can fit in all limits of its queue.';
-
 -- limit_usage: the recent starts of each named limit, and the line of the queues that wait for it.
 --
 -- Like throttle, the table is append-only. A limit's rows are written only under
--- _named_limit_lock_key.
+-- _named_limit_lock_key. `line` is JSON, because tools that read an application's tables, such as
+-- Alembic, warn of a column with a composite type.
 create table limit_usage (
   name text collate "C" not null,
   seq bigint not null,
   started_at timestamptz[] not null,
   costs bigint[] not null,
-  line limit_place[] not null,
+  line jsonb not null,
   primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -1447,7 +1425,8 @@ comment on column limit_usage.seq is 'The highest value of a limit marks its cur
 comment on column limit_usage.started_at is
   'Time of the last start in each bucket. A bucket spans 1% of the window.';
 comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
-comment on column limit_usage.line is 'Places of the queues that wait, in no particular order.';
+comment on column limit_usage.line is
+  'Array with the limit_place of each queue that waits, in no particular order.';
 
 -- passed_over: unparks to retry, because the parked job was locked or exceeded a call's limit.
 --
@@ -3180,6 +3159,29 @@ comment on column group_state.usage is 'The group''s current row of group_thrott
 comment on column group_state.counted_until is 'The counted_until of that row.';
 comment on column group_state.started_at is 'The buckets of that row that still count.';
 comment on column group_state.starts is 'Number of starts in each of these buckets.';
+
+-- limit_place: the place of a queue in the line of a named limit.
+--
+-- A queue takes a place in the lines of all its limits when its next job does not fit. The queues
+-- behind it leave room for that job, so a stream of cheap jobs cannot starve an expensive one.
+create type limit_place as (
+  queue_id bigint,
+  job_id bigint,
+  cost bigint,
+  priority integer,
+  since timestamptz,
+  fits_at timestamptz
+);
+
+comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
+comment on column limit_place.queue_id is 'Id of the queue.';
+comment on column limit_place.job_id is 'The job at which claims from the queue stop.';
+comment on column limit_place.cost is 'Cost of the job for this limit.';
+comment on column limit_place.priority is 'Priority of the job, which orders the line.';
+comment on column limit_place.since is
+  'When the queue took the place, which orders the places of one priority.';
+comment on column limit_place.fits_at is
+  'The earliest time at which the job can fit in all limits of its queue.';
 
 -- claimed_job: the row type of claim, claim_group and pop.
 create type claimed_job as (
@@ -4919,7 +4921,7 @@ begin
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
-    '_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
+    '_reserved_for_others(jsonb,bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -4962,7 +4964,7 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
-    '_valid_places(limit_place[],timestamp with time zone)',
+    '_valid_places(jsonb,timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_warn_of_missing_limits(bigint[])',
@@ -17839,10 +17841,11 @@ begin
     where u.name = name collate "C" and u.seq = (select s.seq from state s)
   )
   insert into limit_usage (name, seq, started_at, costs, line)
-  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'), array(
-    select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
-    union all
-    select place where place is not null)
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'),
+    to_jsonb(array(
+      select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
+      union all
+      select place where place is not null))
   from state s
   cross join lateral (
     select array_agg(r.at) as started_at, array_agg(r.n) as costs
@@ -17989,7 +17992,7 @@ returns table (
   seq bigint,
   started_at timestamptz[],
   costs bigint[],
-  line limit_place[]
+  line jsonb
 )
 language sql
 stable
@@ -18583,13 +18586,13 @@ comment on function _job_cost is 'Private: returns what a job with the header `c
 -- Notes:  The test is made here, so that cancel, pause_queue and the other changes of a job or
 --         queue need no lock on a limit.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _valid_places(line limit_place[], clock timestamptz)
+create or replace function _valid_places(line jsonb, clock timestamptz)
 returns setof limit_place
 language sql
 stable
 as $$
   select p.*
-  from unnest(line) p
+  from jsonb_populate_recordset(null::limit_place, line) p
   where p.fits_at > clock - _place_timeout()
     and exists (
       select from job j
@@ -18610,7 +18613,7 @@ comment on function _valid_places is 'Private: returns the places of a line whos
 -- Notes:  `since` is that of the queue's own place. Without one, the queue is last of its priority.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _reserved_for_others(
-  line limit_place[],
+  line jsonb,
   amount bigint,
   span interval,
   queue_id bigint,
@@ -41358,7 +41361,7 @@ begin
     delete from limit_usage u where u.name = given.name;
     insert into limit_usage (name, seq, started_at, costs, line)
     select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
-      given.costs, '{}';
+      given.costs, '[]';
   end loop;
 exception when invalid_parameter_value then
   declare

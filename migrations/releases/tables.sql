@@ -157,21 +157,12 @@ create table limit_pause (
   until timestamptz not null
 );
 
-create type limit_place as (
-  queue_id bigint,
-  job_id bigint,
-  cost bigint,
-  priority integer,
-  since timestamptz,
-  fits_at timestamptz
-);
-
 create table limit_usage (
   name text collate "C" not null,
   seq bigint not null,
   started_at timestamptz[] not null,
   costs bigint[] not null,
-  line limit_place[] not null,
+  line jsonb not null,
   primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -1002,6 +993,15 @@ create type group_state as (
   counted_until timestamptz,
   started_at timestamptz[],
   starts integer[]
+);
+
+create type limit_place as (
+  queue_id bigint,
+  job_id bigint,
+  cost bigint,
+  priority integer,
+  since timestamptz,
+  fits_at timestamptz
 );
 
 create type claimed_job as (

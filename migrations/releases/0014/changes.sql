@@ -267,10 +267,11 @@ begin
     where u.name = name collate "C" and u.seq = (select s.seq from state s)
   )
   insert into limit_usage (name, seq, started_at, costs, line)
-  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'), array(
-    select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
-    union all
-    select place where place is not null)
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'),
+    to_jsonb(array(
+      select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
+      union all
+      select place where place is not null))
   from state s
   cross join lateral (
     select array_agg(r.at) as started_at, array_agg(r.n) as costs
@@ -3652,7 +3653,7 @@ begin
     delete from limit_usage u where u.name = given.name;
     insert into limit_usage (name, seq, started_at, costs, line)
     select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
-      given.costs, '{}';
+      given.costs, '[]';
   end loop;
 exception when invalid_parameter_value then
   declare
@@ -4479,7 +4480,7 @@ returns table (
   seq bigint,
   started_at timestamptz[],
   costs bigint[],
-  line limit_place[]
+  line jsonb
 )
 language sql
 stable
@@ -5271,7 +5272,7 @@ begin
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
-    '_reserved_for_others(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
+    '_reserved_for_others(jsonb,bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -5314,7 +5315,7 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
-    '_valid_places(limit_place[],timestamp with time zone)',
+    '_valid_places(jsonb,timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_warn_of_missing_limits(bigint[])',
@@ -6351,7 +6352,7 @@ $$;
 comment on function _require_limits is 'Private: rejects a name that is not a named limit.';
 
 create or replace function _reserved_for_others(
-  line limit_place[],
+  line jsonb,
   amount bigint,
   span interval,
   queue_id bigint,
@@ -7744,13 +7745,13 @@ begin
 end
 $$;
 
-create or replace function _valid_places(line limit_place[], clock timestamptz)
+create or replace function _valid_places(line jsonb, clock timestamptz)
 returns setof limit_place
 language sql
 stable
 as $$
   select p.*
-  from unnest(line) p
+  from jsonb_populate_recordset(null::limit_place, line) p
   where p.fits_at > clock - _place_timeout()
     and exists (
       select from job j
@@ -10225,7 +10226,8 @@ comment on column limit_place.since is
 
 comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
 
-comment on column limit_usage.line is 'Places of the queues that wait, in no particular order.';
+comment on column limit_usage.line is
+  'Array with the limit_place of each queue that waits, in no particular order.';
 
 comment on column limit_usage.name is 'Name of the limit.';
 

@@ -40,7 +40,7 @@ create table if not exists limit_usage (
   seq bigint not null,
   started_at timestamptz[] not null,
   costs bigint[] not null,
-  line limit_place[] not null,
+  line jsonb not null,
   primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -52,7 +52,10 @@ alter table throttle add column if not exists counted_for interval;
 update throttle t
 set counted_for = q.rate_interval
 from queue q
-where q.id = t.queue_id and q.current and t.counted_for is null and not _is_subscriber();
+where q.id = t.queue_id and q.current and t.counted_for is null
+  -- In a renamed schema, _is_subscriber fails until the definitions have replaced it.
+  and not exists (
+    select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass));
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$

@@ -27,10 +27,11 @@ begin
     where u.name = name collate "C" and u.seq = (select s.seq from state s)
   )
   insert into limit_usage (name, seq, started_at, costs, line)
-  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'), array(
-    select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
-    union all
-    select place where place is not null)
+  select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'),
+    to_jsonb(array(
+      select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
+      union all
+      select place where place is not null))
   from state s
   cross join lateral (
     select array_agg(r.at) as started_at, array_agg(r.n) as costs

@@ -15,7 +15,7 @@ returns table (
   seq bigint,
   started_at timestamptz[],
   costs bigint[],
-  line limit_place[]
+  line jsonb
 )
 language sql
 stable

@@ -4,7 +4,7 @@
 -- Notes:  `since` is that of the queue's own place. Without one, the queue is last of its priority.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _reserved_for_others(
-  line limit_place[],
+  line jsonb,
   amount bigint,
   span interval,
   queue_id bigint,

@@ -3,13 +3,13 @@
 -- Notes:  The test is made here, so that cancel, pause_queue and the other changes of a job or
 --         queue need no lock on a limit.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _valid_places(line limit_place[], clock timestamptz)
+create or replace function _valid_places(line jsonb, clock timestamptz)
 returns setof limit_place
 language sql
 stable
 as $$
   select p.*
-  from unnest(line) p
+  from jsonb_populate_recordset(null::limit_place, line) p
   where p.fits_at > clock - _place_timeout()
     and exists (
       select from job j

@@ -29,7 +29,7 @@ begin
     delete from limit_usage u where u.name = given.name;
     insert into limit_usage (name, seq, started_at, costs, line)
     select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
-      given.costs, '{}';
+      given.costs, '[]';
   end loop;
 exception when invalid_parameter_value then
   declare

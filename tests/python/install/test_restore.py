@@ -168,7 +168,7 @@ def test_a_backup_role_keeps_its_grants(database, conn, role, dump):
           -- The upgrade creates these views, and a dump needs no privilege on a view.
           and relname not in (
             'group_settings', 'job_errors', 'queue_options', 'remote_subscriptions',
-            'dormant_schedules', 'schedule_options', 'workers')
+            'dormant_schedules', 'schedule_options', 'workers', 'named_limits')
           and not has_table_privilege(%s, oid, 'select')"""
     for options in ({}, {"to": "0001", "downgrade": True}, {}):
         _install.migrate(database, **options)
