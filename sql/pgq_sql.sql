@@ -433,7 +433,7 @@ set local pgq_install.added_functions = '{
 "_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
 "_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
-"_is_valid_key(text)",
+"_is_valid_key(text)", "_is_valid_place(limit_place,timestamp with time zone)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
 "_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
 "_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_is_worker_label(text)",
@@ -523,6 +523,7 @@ set local pgq_install.added_functions = '{
 "_pass_wait_deadline(bigint,text)", "_pause_end(bigint)", "_payload_bytes(jsonb,jsonb)",
 "_pending_cancellations(bigint)", "_pending_link_flags()",
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)", "_place_timeout()",
+"_places_ahead(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)", "_poll_queues(text[],boolean)",
 "_polling_lock_key(timestamp with time zone)", "_polling_period_end(timestamp with time zone)",
 "_postpone(bigint[],bigint[],text[])", "_postpone_suspects(bigint,integer,integer)",
@@ -580,9 +581,8 @@ set local pgq_install.added_functions = '{
 "_require_group_key(text)", "_require_limits(text[])", "_require_live_jobs(bigint[])",
 "_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
-"_reserve_outbox_keys(queue,jsonb[])",
-"_reserved_for_others(jsonb,bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)",
-"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
+"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restart_period(declared_schedule,boolean,timestamp with time zone)",
 "_restore_batch(jsonb,bigint[],boolean)", "_restore_cancelled_job(done_job)",
@@ -680,7 +680,7 @@ set local pgq_install.added_functions = '{
 "_unreported_declarers(declared_schedule)", "_until_cause_ends()",
 "_unwrap_dead_letter(bigint,bigint[])", "_use_existing_child(bigint,bigint,bigint)",
 "_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
-"_valid_places(jsonb,timestamp with time zone)", "_version_timeout(bigint)",
+"_version_timeout(bigint)",
 "_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
 "_waiting_groups(bigint,timestamp with time zone)",
 "_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
@@ -1404,14 +1404,19 @@ comment on column limit_pause.until is 'End of the pause, or infinity.';
 -- limit_usage: the recent starts of each named limit, and the line of the queues that wait for it.
 --
 -- Like throttle, the table is append-only. A limit's rows are written only under
--- _named_limit_lock_key. `line` is JSON, because tools that read an application's tables, such as
--- Alembic, warn of a column with a composite type.
+-- _named_limit_lock_key. The line has an array for each field of limit_place, because tools that
+-- read an application's tables, such as Alembic, warn of a column with a composite type.
 create table limit_usage (
   name text collate "C" not null,
   seq bigint not null,
   started_at timestamptz[] not null,
   costs bigint[] not null,
-  line jsonb not null,
+  queue_ids bigint[] not null default '{}',
+  job_ids bigint[] not null default '{}',
+  job_costs bigint[] not null default '{}',
+  priorities integer[] not null default '{}',
+  since timestamptz[] not null default '{}',
+  fits_at timestamptz[] not null default '{}',
   primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,
@@ -1425,8 +1430,12 @@ comment on column limit_usage.seq is 'The highest value of a limit marks its cur
 comment on column limit_usage.started_at is
   'Time of the last start in each bucket. A bucket spans 1% of the window.';
 comment on column limit_usage.costs is 'Sum of the costs in each bucket.';
-comment on column limit_usage.line is
-  'Array with the limit_place of each queue that waits, in no particular order.';
+comment on column limit_usage.queue_ids is 'The queues that wait, in no particular order.';
+comment on column limit_usage.job_ids is 'job_id of the limit_place of each queue.';
+comment on column limit_usage.job_costs is 'cost of each place.';
+comment on column limit_usage.priorities is 'priority of each place.';
+comment on column limit_usage.since is 'since of each place.';
+comment on column limit_usage.fits_at is 'fits_at of each place.';
 
 -- passed_over: unparks to retry, because the parked job was locked or exceeded a call's limit.
 --
@@ -3181,7 +3190,7 @@ comment on column limit_place.priority is 'Priority of the job, which orders the
 comment on column limit_place.since is
   'When the queue took the place, which orders the places of one priority.';
 comment on column limit_place.fits_at is
-  'The earliest time at which the job can fit in all limits of its queue.';
+  'When the job is expected to fit in all limits of its queue.';
 
 -- claimed_job: the row type of claim, claim_group and pop.
 create type claimed_job as (
@@ -4847,6 +4856,7 @@ begin
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
     '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
     '_job_cost(jsonb,text)',
@@ -4896,6 +4906,7 @@ begin
     '_pass_wait_deadline(bigint,text)',
     '_pause_sweeps(bigint,interval)',
     '_place_timeout()',
+    '_places_ahead(limit_place[],bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_polling_lock_key(timestamp with time zone)',
     '_polling_period_end(timestamp with time zone)',
     '_postpone(bigint[],bigint[],text[])',
@@ -4921,7 +4932,6 @@ begin
     '_requeue_late_jobs(bigint,bigint[])',
     '_require_limits(text[])',
     '_reserve_writes(integer)',
-    '_reserved_for_others(jsonb,bigint,interval,bigint,integer,timestamp with time zone,timestamp with time zone)',
     '_restart_period(declared_schedule,boolean,timestamp with time zone)',
     '_restore_batch(jsonb,bigint[],boolean)',
     '_restore_cancelled_job(done_job)',
@@ -4964,7 +4974,6 @@ begin
     '_unreported_declarers(declared_schedule)',
     '_until_cause_ends()',
     '_use_existing_child(bigint,bigint,bigint)',
-    '_valid_places(jsonb,timestamp with time zone)',
     '_waiting_in_group(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_waits_for_job(bigint,bigint)',
     '_warn_of_missing_limits(bigint[])',
@@ -17815,7 +17824,7 @@ $comment$;
 -- _append_limit_usage: replaces the current row of a named limit in limit_usage. It adds `cost` as
 -- a start at `clock`. A queue's place becomes `place`, which is null to leave the line.
 --
--- Locks:  the previous row. The caller holds the lock of the limit.
+-- Locks:  the previous row (SKIP LOCKED). The caller holds the lock of the limit.
 create or replace function _append_limit_usage(
   name text,
   cost bigint,
@@ -17837,21 +17846,35 @@ begin
   with state as materialized (
     select l.span, l.seq, l.started_at, l.costs, l.line from _limit_state(name, clock) l
   ), superseded as (
+    -- An open drop_limit may have locked the row.
     delete from limit_usage u
-    where u.name = name collate "C" and u.seq = (select s.seq from state s)
+    where u.ctid = (
+      select x.ctid from limit_usage x
+      where x.name = name collate "C" and x.seq = (select s.seq from state s)
+      for update skip locked)
   )
-  insert into limit_usage (name, seq, started_at, costs, line)
+  insert into limit_usage
   select name, coalesce(s.seq + 1, 1), coalesce(b.started_at, '{}'), coalesce(b.costs, '{}'),
-    to_jsonb(array(
-      select p from _valid_places(s.line, clock) p where p.queue_id <> queue_id
-      union all
-      select place where place is not null))
+    coalesce(w.queue_ids, '{}'), coalesce(w.job_ids, '{}'), coalesce(w.job_costs, '{}'),
+    coalesce(w.priorities, '{}'), coalesce(w.since, '{}'), coalesce(w.fits_at, '{}')
   from state s
   cross join lateral (
     select array_agg(r.at) as started_at, array_agg(r.n) as costs
     from _recent_starts(s.started_at || case when cost > 0 then array[clock] end, s.costs || cost,
       s.span, clock) r
-  ) b;
+  ) b
+  cross join lateral (
+    select array_agg(p.queue_id), array_agg(p.job_id), array_agg(p.cost), array_agg(p.priority),
+      array_agg(p.since), array_agg(p.fits_at)
+    from (
+      select x.* from unnest(s.line) x
+      -- A place that waits for a pause without end never times out.
+      where x.queue_id <> queue_id
+        and case when x.fits_at = 'infinity' then _is_valid_place(x, clock) else true end
+      union all
+      select (place).* where place is not null
+    ) p
+  ) w (queue_ids, job_ids, job_costs, priorities, since, fits_at);
 end
 $$;
 
@@ -17900,13 +17923,16 @@ begin
 
   -- 2. Take or keep a place. It is in all lines, because the job needs all its limits at once.
   previous := _own_place(queue_id, limits, clock);
-  select queue_id, j.id, previous.cost, _priority_of(j.lane_id), coalesce(previous.since, clock), (
+  select queue_id, j.id, 0::bigint, _priority_of(j.lane_id), coalesce(previous.since, clock), (
     select greatest(max(w.paused_until), max(w.fits_at), clock)
     from _limit_waits(queue_id, limits, refused_id, previous.since, clock) w)
   into place
   from job j where j.id = refused_id;
-  -- An idle consumer polls, and usually finds the same job and time.
-  if place is distinct from previous then
+  -- An idle consumer polls, and usually finds the same job and nearly the same time.
+  if ((place.job_id, place.priority) = (previous.job_id, previous.priority) and place.fits_at
+    between previous.fits_at and previous.fits_at + case when isfinite(place.fits_at)
+      then least((place.fits_at - clock) / 10, _place_timeout() / 2) else '0' end) is not true
+  then
     cost := (select j.headers -> 'cost' from job j where j.id = refused_id);
     for i in 1..cardinality(limits) loop
       place.cost := _job_cost(cost, limits[i]);
@@ -17964,6 +17990,33 @@ $$;
 
 comment on function _check_costs is 'Private: validates the header `cost` of new jobs, if their queue has named limits.';
 
+-- _is_valid_place: returns whether the job of a place in a line still waits for a claim.
+--
+-- Notes:  The readers of a line make this test, so that cancel, pause_queue and the other changes
+--         of a job or queue need no lock on a limit.
+create or replace function _is_valid_place(place limit_place, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+      select from job j
+      where j.id = place.job_id and j.run_at <= clock and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock))
+    and exists (
+      select from queue q
+      where q.id = place.queue_id and q.current and not _is_paused(q.id, q.paused));
+end
+$$;
+
+comment on function _is_valid_place is 'Private: returns whether the job of a place in a line still waits for a claim.';
+
 -- _max_cost: returns the highest cost of a job, and the highest amount of a named limit.
 --
 -- Notes:  A double represents it exactly, and a bigint the sum of a window's buckets.
@@ -17975,49 +18028,21 @@ return 1000000000000000;
 
 comment on function _max_cost is 'Private: returns the highest cost of a job, and the highest amount of a named limit.';
 
--- _limit_state: returns one row with a named limit and its usage at `clock`, or no row if the limit
--- does not exist.
+-- _place_timeout: returns how long a place in a line lasts after its job can fit.
 --
--- Locks:  none. The usage is exact only in a statement that began under the limit's lock.
--- Notes:  `span` is the length of the window. A job reaches the provider a varying time after its
---         claim, so the window is longer than declared. `paused_until` is null without a pause.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _limit_state(name text, clock timestamptz)
-returns table (
-  amount bigint,
-  per interval,
-  span interval,
-  paused_until timestamptz,
-  used bigint,
-  seq bigint,
-  started_at timestamptz[],
-  costs bigint[],
-  line jsonb
-)
+-- Notes:  A consumer needs some time to claim the job. But if the queue has no free consumer, the
+--         room that the other queues leave for it is wasted.
+create or replace function _place_timeout()
+returns interval
 language sql
-stable
-as $$
-  select l.amount, l.per, l.span,
-    (select p.until from limit_pause p where p.name = l.name and p.until > clock),
-    (select coalesce(sum(s.n), 0)::bigint
-      from _recent_starts(u.started_at, u.costs, l.span, clock) s),
-    u.seq, u.started_at, u.costs, u.line
-  from (
-    select x.*, x.per + least(x.per / 10, '1 second') as span
-    from named_limit x
-    where x.name = _limit_state.name collate "C"
-    offset 0
-  ) l
-  left join lateral (
-    select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
-  ) u on true
-$$;
+immutable
+return interval '1 second';
 
-comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
+comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
 
 -- _limit_waits: returns how each of a queue's named limits applies to a job, as the queue's next
--- one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause.
--- It is null if there is room now.
+-- one. `reserved` is what it must leave for other queues. `fits_at` is when the limit is expected
+-- to have room for it, apart from a pause. It is null or `clock` if there is room now.
 --
 -- Notes:  Follows _admit_candidates. A null job costs nothing, so it waits only for pauses.
 create or replace function _limit_waits(
@@ -18051,27 +18076,40 @@ begin
   select _priority_of(j.lane_id) as priority, j.headers -> 'cost' as cost into subject
   from job j where j.id = job_id;
   return query
-  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, r.cost, c.cost,
-    case when c.cost > 0 and l.used + r.cost > c.allowed then greatest(
-      -- There is room for the job itself,
-      (select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)),
-      -- and either also for the jobs before it in the line, or the line has changed.
-      least(r.until, (
-        select e.at + l.span
-        from _last_excess_start(l.started_at, l.costs, c.allowed - r.cost) e (at)
-        where r.cost <= c.allowed))) end
+  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, turn.reserved, c.cost,
+    case when c.cost > 0 then greatest(turn.at, (
+      select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)
+      where l.used > c.allowed)) end
   from unnest(limits) n (name)
   cross join lateral _limit_state(n.name, clock) l
-  cross join lateral _reserved_for_others(
-    l.line, l.amount, l.span, queue_id, subject.priority, since, clock) r
   cross join lateral (
     select x.cost, greatest(l.amount - x.cost, 0) as allowed
     from (select case when job_id is null then 0 else _job_cost(subject.cost, n.name) end) x (cost)
-  ) c;
+  ) c
+  -- Assume that the jobs before it in the line start when they fit. Its turn comes when a start
+  -- leaves the window, if the starts of one window before and after that time leave room for it.
+  -- A long line thus wakes one consumer after the other, and not all of them for each start.
+  cross join lateral (
+    select min(s.at + l.span) filter (where s.later <= c.allowed) as at,
+      least(sum(s.reserved), l.amount)::bigint as reserved
+    from (
+      select e.at, e.reserved, coalesce(sum(e.n) over (order by e.at range between
+        interval '1 microsecond' following and 2 * l.span - interval '1 microsecond' following), 0)
+      from (
+        select clock - l.span, 0, 0
+        union all
+        select u.at, u.n, 0 from unnest(l.started_at, l.costs) u (at, n) where u.at > clock - l.span
+        union all
+        select greatest(p.fits_at, clock), p.cost, case when p.is_near then p.cost else 0 end
+        from _places_ahead(l.line, l.amount, l.span, queue_id, subject.priority, since, clock) p
+        where p.fits_at < 'infinity'
+      ) e (at, n, reserved)
+    ) s (at, reserved, later)
+  ) turn;
 end
 $$;
 
-comment on function _limit_waits is 'Private: returns how each of a queue''s named limits applies to a job, as the queue''s next one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause. It is null if there is room now.';
+comment on function _limit_waits is 'Private: returns how each of a queue''s named limits applies to a job, as the queue''s next one. `reserved` is what it must leave for other queues. `fits_at` is when the limit is expected to have room for it, apart from a pause. It is null or `clock` if there is room now.';
 
 -- _named_limit_lock_key: returns the key of the advisory lock that serializes the claims under a
 -- named limit.
@@ -18100,24 +18138,12 @@ begin
   return (
     select p
     from _limit_state(limits[1], clock) l
-    cross join lateral _valid_places(l.line, clock) p
-    where p.queue_id = _own_place.queue_id);
+    cross join lateral unnest(l.line) p
+    where case when p.queue_id = _own_place.queue_id then _is_valid_place(p, clock) end);
 end
 $$;
 
 comment on function _own_place is 'Private: returns the place of a queue in the lines of its named limits, or null.';
-
--- _place_timeout: returns how long a place in a line lasts after its job can fit.
---
--- Notes:  A consumer needs some time to claim the job. But if the queue has no free consumer, the
---         room that the other queues leave for it is wasted.
-create or replace function _place_timeout()
-returns interval
-language sql
-immutable
-return interval '1 second';
-
-comment on function _place_timeout is 'Private: returns how long a place in a line lasts after its job can fit.';
 
 -- _queues_of_limits: returns the queues that use any of the named limits.
 --
@@ -18380,7 +18406,8 @@ begin
     array(select jsonb_array_elements_text(queues_by_limit -> n.name)),
     array(
       select (select q.name collate "default" from queue q where q.id = p.queue_id and q.current)
-      from _valid_places(l.line, clock) p
+      from unnest(l.line) p
+      where _is_valid_place(p, clock)
       order by p.priority desc, p.since, p.queue_id)
   from named_limit n
   cross join lateral _limit_state(n.name, clock) l
@@ -18547,9 +18574,9 @@ most one second, because a job reaches the provider a varying time after its cla
 
 A claim stops at the first job that does not fit in all the limits of its queue. The queue then
 waits in line: other queues leave room for that job, unless theirs has a higher priority, or the
-same priority and has waited longer. The queue loses its place when it starts a job, or if no
-consumer claims within a second of the time at which the job fits. A job that costs more than
-`amount` runs alone in an empty window.
+same priority and has waited longer. Once the job fits, lower priorities wait until its queue has
+claimed. The queue loses its place when it starts a job, or if no consumer claims within a second of
+the time at which the job fits. A job that costs more than `amount` runs alone in an empty window.
 
 A claim that finds a due job locks the limits of its queue until the transaction ends, and other
 claims under these limits return no jobs meanwhile. Commit each claim at once.
@@ -18568,6 +18595,41 @@ Example:
   -- t
 $comment$;
 
+-- _places_ahead: returns the places that precede a job of a queue in the line of a named limit.
+--
+-- Notes:  `since` is that of the queue's own place. Without one, the queue is last of its priority.
+--         A place `is_near` if a start now would still count when its job fits. The job need not
+--         leave room for the others, which a pause or another limit may hold for a long time.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _places_ahead(
+  line limit_place[],
+  amount bigint,
+  span interval,
+  queue_id bigint,
+  priority integer,
+  since timestamptz,
+  clock timestamptz
+)
+returns table (cost bigint, priority integer, fits_at timestamptz, is_near boolean)
+language sql
+stable
+as $$
+  select least(p.cost, amount), p.priority, p.fits_at, p.fits_at < clock + span
+  from unnest(line) p
+  where p.queue_id <> _places_ahead.queue_id
+    and (-p.priority, p.since, p.queue_id) < (
+      -_places_ahead.priority, coalesce(_places_ahead.since, 'infinity'), _places_ahead.queue_id)
+    -- A line can have hundreds of places, so only those that hold back many jobs are tested. Any
+    -- other that is no longer valid wastes just the room that its job would have used.
+    and case
+      when p.fits_at < clock + span
+        and (10 * p.cost >= amount or p.priority > _places_ahead.priority)
+      then _is_valid_place(p, clock)
+      else true end
+$$;
+
+comment on function _places_ahead is 'Private: returns the places that precede a job of a queue in the line of a named limit.';
+
 -- _job_cost: returns what a job with the header `cost` costs of a named limit.
 --
 -- Notes:  Only an enqueue checks the header, so a claim must accept any value.
@@ -18581,63 +18643,51 @@ return case when jsonb_typeof(cost -> name) = 'number' and cost -> name >= '0'
 
 comment on function _job_cost is 'Private: returns what a job with the header `cost` costs of a named limit.';
 
--- _valid_places: returns the places of a line whose jobs still wait for a claim.
+-- _limit_state: returns one row with a named limit and its usage at `clock`, or no row if the limit
+-- does not exist.
 --
--- Notes:  The test is made here, so that cancel, pause_queue and the other changes of a job or
---         queue need no lock on a limit.
+-- Locks:  none. The usage is exact only in a statement that began under the limit's lock.
+-- Notes:  `span` is the length of the window. A job reaches the provider a varying time after its
+--         claim, so the window is longer than declared. `paused_until` is null without a pause.
+--         `line` omits the places that have timed out.
 --         The planner inlines this function, so the caller's settings apply.
-create or replace function _valid_places(line jsonb, clock timestamptz)
-returns setof limit_place
-language sql
-stable
-as $$
-  select p.*
-  from jsonb_populate_recordset(null::limit_place, line) p
-  where p.fits_at > clock - _place_timeout()
-    and exists (
-      select from job j
-      where j.id = p.job_id and j.run_at <= clock and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      offset 0)
-    and exists (
-      select from queue q
-      where q.id = p.queue_id and q.current and not _is_paused(q.id, q.paused)
-      offset 0)
-$$;
-
-comment on function _valid_places is 'Private: returns the places of a line whose jobs still wait for a claim.';
-
--- _reserved_for_others: returns one row with the part of a named limit that a job must leave for
--- the queues before it in the line, and the time at which that may become less.
---
--- Notes:  `since` is that of the queue's own place. Without one, the queue is last of its priority.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _reserved_for_others(
-  line jsonb,
+create or replace function _limit_state(name text, clock timestamptz)
+returns table (
   amount bigint,
+  per interval,
   span interval,
-  queue_id bigint,
-  priority integer,
-  since timestamptz,
-  clock timestamptz
+  paused_until timestamptz,
+  used bigint,
+  seq bigint,
+  started_at timestamptz[],
+  costs bigint[],
+  line limit_place[]
 )
-returns table (cost bigint, until timestamptz)
 language sql
 stable
 as $$
-  select least(coalesce(sum(p.cost), 0), amount)::bigint,
-    -- Either the place is not used and ends, or its job starts and later leaves the window.
-    min(least(p.fits_at + _place_timeout(), greatest(p.fits_at, clock) + span))
-  from _valid_places(line, clock) p
-  where p.queue_id <> _reserved_for_others.queue_id
-    and (-p.priority, p.since, p.queue_id) < (
-      -_reserved_for_others.priority, coalesce(_reserved_for_others.since, 'infinity'),
-      _reserved_for_others.queue_id)
-    -- A start now cannot delay a job that a pause or another limit holds for a whole window.
-    and p.fits_at < clock + span
+  select l.amount, l.per, l.span,
+    (select p.until from limit_pause p where p.name = l.name and p.until > clock),
+    (select coalesce(sum(s.n), 0)::bigint
+      from _recent_starts(u.started_at, u.costs, l.span, clock) s),
+    u.seq, u.started_at, u.costs,
+    array(
+      select row(p.*)::limit_place
+      from unnest(u.queue_ids, u.job_ids, u.job_costs, u.priorities, u.since, u.fits_at)
+        p (queue_id, job_id, cost, priority, since, fits_at)
+      where p.fits_at > clock - _place_timeout())
+  from (
+    select x.*, x.per + least(x.per / 10, '1 second') as span
+    from named_limit x
+    where x.name = _limit_state.name collate "C"
+    offset 0
+  ) l
+  left join lateral (
+    select * from limit_usage x where x.name = l.name order by x.seq desc limit 1
+  ) u on true
 $$;
 
-comment on function _reserved_for_others is 'Private: returns one row with the part of a named limit that a job must leave for the queues before it in the line, and the time at which that may become less.';
+comment on function _limit_state is 'Private: returns one row with a named limit and its usage at `clock`, or no row if the limit does not exist.';
 
 -- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
 --
@@ -41359,9 +41409,9 @@ begin
     perform pg_advisory_xact_lock(_named_limit_lock_key(given.name));
     -- drop_limit can leave a row of an earlier limit with this name.
     delete from limit_usage u where u.name = given.name;
-    insert into limit_usage (name, seq, started_at, costs, line)
+    insert into limit_usage (name, seq, started_at, costs)
     select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
-      given.costs, '[]';
+      given.costs;
   end loop;
 exception when invalid_parameter_value then
   declare
@@ -45315,8 +45365,8 @@ return (m.run_seconds - greatest(m.runs - m.failed, 0) * m.max_run_seconds) / nu
 
 comment on function _mean_failed_seconds is 'Private: returns the lowest possible mean time of a minute''s failed runs, or null if none failed. It assumes that every other run took as long as the longest one.';
 
--- _limit_findings: returns doctor's findings about named limits that are paused without end, and
--- jobs that cost more than a whole limit.
+-- _limit_findings: returns doctor's findings about named limits that are unused or paused without
+-- end, and jobs that cost more than a whole limit.
 create or replace function _limit_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -45331,6 +45381,13 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
+  return query
+  select 'info', 'unused limit', format('limit "%s"', l.name),
+    format('no queue uses the limit of %s per %s, so it holds no job', l.amount, l.per),
+    'Name it in the option limits of its queues, or drop it with drop_limit.'
+  from list_limits() l
+  where l.queues = '{}';
+
   return query
   select 'info', 'paused limit', format('limit "%s"', l.name),
     format('the limit of %s per %s is paused without end, and holds queue "%s"%s',
@@ -45361,7 +45418,7 @@ begin
 end
 $$;
 
-comment on function _limit_findings is 'Private: returns doctor''s findings about named limits that are paused without end, and jobs that cost more than a whole limit.';
+comment on function _limit_findings is 'Private: returns doctor''s findings about named limits that are unused or paused without end, and jobs that cost more than a whole limit.';
 
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
@@ -47045,7 +47102,7 @@ set jit = off
 as $$
 declare
   candidate record;
-  priority integer;
+  read_for integer;
   amounts bigint[];
   rooms bigint[];
   spent bigint[] := array_fill(0::bigint, array[cardinality(limits)]);
@@ -47062,15 +47119,22 @@ begin
     ) j
   loop
     -- The room depends on the position in the line. A paused limit has none.
-    if candidate.priority is distinct from priority then
-      priority := candidate.priority;
+    if candidate.priority is distinct from read_for then
+      read_for := candidate.priority;
       select array_agg(l.amount),
-        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost end)
+        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost::bigint end)
       into amounts, rooms
       from unnest(limits) u (name)
       left join lateral _limit_state(u.name, clock) l on true
-      cross join lateral _reserved_for_others(
-        l.line, l.amount, l.span, queue_id, priority, since, clock) r;
+      cross join lateral (
+        -- Once there is room for a job of a higher priority, its queue claims first, since it may
+        -- have more such jobs.
+        select least(l.amount, coalesce(sum(
+          case when p.priority > candidate.priority and p.fits_at <= clock then l.amount
+            else p.cost end), 0))
+        from _places_ahead(l.line, l.amount, l.span, queue_id, candidate.priority, since, clock) p
+        where p.is_near
+      ) r (cost);
     end if;
     for i in 1..cardinality(limits) loop
       -- A job that costs more than the whole amount fits in an empty window.
@@ -47092,7 +47156,7 @@ begin
     -- A start ends the queue's place, so the room of its further jobs must be read again.
     if since is not null then
       since := null;
-      priority := null;
+      read_for := null;
     end if;
   end loop;
 end
@@ -48571,18 +48635,29 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  retry_delay constant interval := interval '50 ms';
   clock constant timestamptz := _now();
   limits constant text[] := (select * from _queue_limits(target.id));
   place limit_place;
-  named_until timestamptz;
+  paused_until timestamptz;
+  fits_at timestamptz;
   used throttle;
   lease_ends timestamptz[];
 begin
   if limits is not null then
-    -- The time in the place is outdated if a limit has changed since the queue's last claim.
     place := _own_place(target.id, limits, clock);
-    select greatest(max(w.paused_until), max(w.fits_at)) into named_until
+    select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
     from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+    if place.job_id is not null then
+      -- The time in the place is outdated if a limit or the line has changed since the queue's last
+      -- claim. If the job now fits later, a claim must renew the place before it times out.
+      fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);
+      -- The last claim found a limit locked, or gave way to a higher priority. Without a time, a
+      -- consumer may back off until the place is lost.
+      if fits_at <= clock then
+        fits_at := clock + retry_delay;
+      end if;
+    end if;
   end if;
   select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if found then
@@ -48600,8 +48675,8 @@ begin
       group by l.id
       order by 1 desc);
   end if;
-  return greatest(
-    lease_ends[target.max_running], (select * from _rate_limited_until(target, used)), named_until);
+  return greatest(lease_ends[target.max_running], (select * from _rate_limited_until(target, used)),
+    paused_until, fits_at);
 end
 $$;
 
@@ -49730,6 +49805,9 @@ set jit = off
 as $$
 declare
   reserved_locks constant integer := 400;
+  -- A claim under named limits counts as this many locks. That keeps a call with many such queues
+  -- short, since it holds the limits, and its jobs start only when it returns.
+  named_limit_weight constant integer := 25;
   target constant queue := _find_queue(queue);
   limits constant text[] := (select * from _queue_limits(target.id));
   clock constant timestamptz := _now();
@@ -49740,7 +49818,7 @@ begin
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
   -- A call that claims from many queues reserves most of its locks for those that can start a job.
-  if _locks_left() < reserved_locks then
+  if _locks_left() < reserved_locks and limits is null then
     if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
       return;
     end if;
@@ -49771,7 +49849,7 @@ begin
     then
       return;
     end if;
-    perform _spend_locks(cardinality(limits));
+    perform _spend_locks(named_limit_weight);
     for i in 1..cardinality(limits) loop
       -- test point: named limit lock
       if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then

@@ -19,4 +19,4 @@ comment on column limit_place.priority is 'Priority of the job, which orders the
 comment on column limit_place.since is
   'When the queue took the place, which orders the places of one priority.';
 comment on column limit_place.fits_at is
-  'The earliest time at which the job can fit in all limits of its queue.';
+  'When the job is expected to fit in all limits of its queue.';

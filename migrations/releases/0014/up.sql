@@ -40,7 +40,12 @@ create table if not exists limit_usage (
   seq bigint not null,
   started_at timestamptz[] not null,
   costs bigint[] not null,
-  line jsonb not null,
+  queue_ids bigint[] not null default '{}',
+  job_ids bigint[] not null default '{}',
+  job_costs bigint[] not null default '{}',
+  priorities integer[] not null default '{}',
+  since timestamptz[] not null default '{}',
+  fits_at timestamptz[] not null default '{}',
   primary key (name, seq)
 ) with (
   autovacuum_vacuum_scale_factor = 0,

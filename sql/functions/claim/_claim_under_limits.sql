@@ -27,6 +27,9 @@ set jit = off
 as $$
 declare
   reserved_locks constant integer := 400;
+  -- A claim under named limits counts as this many locks. That keeps a call with many such queues
+  -- short, since it holds the limits, and its jobs start only when it returns.
+  named_limit_weight constant integer := 25;
   target constant queue := _find_queue(queue);
   limits constant text[] := (select * from _queue_limits(target.id));
   clock constant timestamptz := _now();
@@ -37,7 +40,7 @@ begin
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
   -- A call that claims from many queues reserves most of its locks for those that can start a job.
-  if _locks_left() < reserved_locks then
+  if _locks_left() < reserved_locks and limits is null then
     if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
       return;
     end if;
@@ -68,7 +71,7 @@ begin
     then
       return;
     end if;
-    perform _spend_locks(cardinality(limits));
+    perform _spend_locks(named_limit_weight);
     for i in 1..cardinality(limits) loop
       -- test point: named limit lock
       if not pg_try_advisory_xact_lock(_named_limit_lock_key(limits[i])) then

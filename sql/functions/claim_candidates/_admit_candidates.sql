@@ -26,7 +26,7 @@ set jit = off
 as $$
 declare
   candidate record;
-  priority integer;
+  read_for integer;
   amounts bigint[];
   rooms bigint[];
   spent bigint[] := array_fill(0::bigint, array[cardinality(limits)]);
@@ -43,15 +43,22 @@ begin
     ) j
   loop
     -- The room depends on the position in the line. A paused limit has none.
-    if candidate.priority is distinct from priority then
-      priority := candidate.priority;
+    if candidate.priority is distinct from read_for then
+      read_for := candidate.priority;
       select array_agg(l.amount),
-        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost end)
+        array_agg(case when l.paused_until is null then l.amount - l.used - r.cost::bigint end)
       into amounts, rooms
       from unnest(limits) u (name)
       left join lateral _limit_state(u.name, clock) l on true
-      cross join lateral _reserved_for_others(
-        l.line, l.amount, l.span, queue_id, priority, since, clock) r;
+      cross join lateral (
+        -- Once there is room for a job of a higher priority, its queue claims first, since it may
+        -- have more such jobs.
+        select least(l.amount, coalesce(sum(
+          case when p.priority > candidate.priority and p.fits_at <= clock then l.amount
+            else p.cost end), 0))
+        from _places_ahead(l.line, l.amount, l.span, queue_id, candidate.priority, since, clock) p
+        where p.is_near
+      ) r (cost);
     end if;
     for i in 1..cardinality(limits) loop
       -- A job that costs more than the whole amount fits in an empty window.
@@ -73,7 +80,7 @@ begin
     -- A start ends the queue's place, so the room of its further jobs must be read again.
     if since is not null then
       since := null;
-      priority := null;
+      read_for := null;
     end if;
   end loop;
 end

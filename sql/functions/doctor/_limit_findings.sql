@@ -1,5 +1,5 @@
--- _limit_findings: returns doctor's findings about named limits that are paused without end, and
--- jobs that cost more than a whole limit.
+-- _limit_findings: returns doctor's findings about named limits that are unused or paused without
+-- end, and jobs that cost more than a whole limit.
 create or replace function _limit_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -14,6 +14,13 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
+  return query
+  select 'info', 'unused limit', format('limit "%s"', l.name),
+    format('no queue uses the limit of %s per %s, so it holds no job', l.amount, l.per),
+    'Name it in the option limits of its queues, or drop it with drop_limit.'
+  from list_limits() l
+  where l.queues = '{}';
+
   return query
   select 'info', 'paused limit', format('limit "%s"', l.name),
     format('the limit of %s per %s is paused without end, and holds queue "%s"%s',

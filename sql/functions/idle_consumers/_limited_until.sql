@@ -15,18 +15,29 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  retry_delay constant interval := interval '50 ms';
   clock constant timestamptz := _now();
   limits constant text[] := (select * from _queue_limits(target.id));
   place limit_place;
-  named_until timestamptz;
+  paused_until timestamptz;
+  fits_at timestamptz;
   used throttle;
   lease_ends timestamptz[];
 begin
   if limits is not null then
-    -- The time in the place is outdated if a limit has changed since the queue's last claim.
     place := _own_place(target.id, limits, clock);
-    select greatest(max(w.paused_until), max(w.fits_at)) into named_until
+    select max(w.paused_until), max(w.fits_at) into paused_until, fits_at
     from _limit_waits(target.id, limits, place.job_id, place.since, clock) w;
+    if place.job_id is not null then
+      -- The time in the place is outdated if a limit or the line has changed since the queue's last
+      -- claim. If the job now fits later, a claim must renew the place before it times out.
+      fits_at := least(coalesce(fits_at, clock), place.fits_at + _place_timeout() / 2);
+      -- The last claim found a limit locked, or gave way to a higher priority. Without a time, a
+      -- consumer may back off until the place is lost.
+      if fits_at <= clock then
+        fits_at := clock + retry_delay;
+      end if;
+    end if;
   end if;
   select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if found then
@@ -44,7 +55,7 @@ begin
       group by l.id
       order by 1 desc);
   end if;
-  return greatest(
-    lease_ends[target.max_running], (select * from _rate_limited_until(target, used)), named_until);
+  return greatest(lease_ends[target.max_running], (select * from _rate_limited_until(target, used)),
+    paused_until, fits_at);
 end
 $$;

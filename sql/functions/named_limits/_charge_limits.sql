@@ -41,13 +41,16 @@ begin
 
   -- 2. Take or keep a place. It is in all lines, because the job needs all its limits at once.
   previous := _own_place(queue_id, limits, clock);
-  select queue_id, j.id, previous.cost, _priority_of(j.lane_id), coalesce(previous.since, clock), (
+  select queue_id, j.id, 0::bigint, _priority_of(j.lane_id), coalesce(previous.since, clock), (
     select greatest(max(w.paused_until), max(w.fits_at), clock)
     from _limit_waits(queue_id, limits, refused_id, previous.since, clock) w)
   into place
   from job j where j.id = refused_id;
-  -- An idle consumer polls, and usually finds the same job and time.
-  if place is distinct from previous then
+  -- An idle consumer polls, and usually finds the same job and nearly the same time.
+  if ((place.job_id, place.priority) = (previous.job_id, previous.priority) and place.fits_at
+    between previous.fits_at and previous.fits_at + case when isfinite(place.fits_at)
+      then least((place.fits_at - clock) / 10, _place_timeout() / 2) else '0' end) is not true
+  then
     cost := (select j.headers -> 'cost' from job j where j.id = refused_id);
     for i in 1..cardinality(limits) loop
       place.cost := _job_cost(cost, limits[i]);

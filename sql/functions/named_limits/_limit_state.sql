@@ -4,6 +4,7 @@
 -- Locks:  none. The usage is exact only in a statement that began under the limit's lock.
 -- Notes:  `span` is the length of the window. A job reaches the provider a varying time after its
 --         claim, so the window is longer than declared. `paused_until` is null without a pause.
+--         `line` omits the places that have timed out.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _limit_state(name text, clock timestamptz)
 returns table (
@@ -15,7 +16,7 @@ returns table (
   seq bigint,
   started_at timestamptz[],
   costs bigint[],
-  line jsonb
+  line limit_place[]
 )
 language sql
 stable
@@ -24,7 +25,12 @@ as $$
     (select p.until from limit_pause p where p.name = l.name and p.until > clock),
     (select coalesce(sum(s.n), 0)::bigint
       from _recent_starts(u.started_at, u.costs, l.span, clock) s),
-    u.seq, u.started_at, u.costs, u.line
+    u.seq, u.started_at, u.costs,
+    array(
+      select row(p.*)::limit_place
+      from unnest(u.queue_ids, u.job_ids, u.job_costs, u.priorities, u.since, u.fits_at)
+        p (queue_id, job_id, cost, priority, since, fits_at)
+      where p.fits_at > clock - _place_timeout())
   from (
     select x.*, x.per + least(x.per / 10, '1 second') as span
     from named_limit x

@@ -1,6 +1,6 @@
 -- _limit_waits: returns how each of a queue's named limits applies to a job, as the queue's next
--- one. `fits_at` is the earliest time at which the limit can have room for it, apart from a pause.
--- It is null if there is room now.
+-- one. `reserved` is what it must leave for other queues. `fits_at` is when the limit is expected
+-- to have room for it, apart from a pause. It is null or `clock` if there is room now.
 --
 -- Notes:  Follows _admit_candidates. A null job costs nothing, so it waits only for pauses.
 create or replace function _limit_waits(
@@ -34,22 +34,35 @@ begin
   select _priority_of(j.lane_id) as priority, j.headers -> 'cost' as cost into subject
   from job j where j.id = job_id;
   return query
-  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, r.cost, c.cost,
-    case when c.cost > 0 and l.used + r.cost > c.allowed then greatest(
-      -- There is room for the job itself,
-      (select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)),
-      -- and either also for the jobs before it in the line, or the line has changed.
-      least(r.until, (
-        select e.at + l.span
-        from _last_excess_start(l.started_at, l.costs, c.allowed - r.cost) e (at)
-        where r.cost <= c.allowed))) end
+  select n.name collate "default", l.amount, l.per, l.paused_until, l.used, turn.reserved, c.cost,
+    case when c.cost > 0 then greatest(turn.at, (
+      select e.at + l.span from _last_excess_start(l.started_at, l.costs, c.allowed) e (at)
+      where l.used > c.allowed)) end
   from unnest(limits) n (name)
   cross join lateral _limit_state(n.name, clock) l
-  cross join lateral _reserved_for_others(
-    l.line, l.amount, l.span, queue_id, subject.priority, since, clock) r
   cross join lateral (
     select x.cost, greatest(l.amount - x.cost, 0) as allowed
     from (select case when job_id is null then 0 else _job_cost(subject.cost, n.name) end) x (cost)
-  ) c;
+  ) c
+  -- Assume that the jobs before it in the line start when they fit. Its turn comes when a start
+  -- leaves the window, if the starts of one window before and after that time leave room for it.
+  -- A long line thus wakes one consumer after the other, and not all of them for each start.
+  cross join lateral (
+    select min(s.at + l.span) filter (where s.later <= c.allowed) as at,
+      least(sum(s.reserved), l.amount)::bigint as reserved
+    from (
+      select e.at, e.reserved, coalesce(sum(e.n) over (order by e.at range between
+        interval '1 microsecond' following and 2 * l.span - interval '1 microsecond' following), 0)
+      from (
+        select clock - l.span, 0, 0
+        union all
+        select u.at, u.n, 0 from unnest(l.started_at, l.costs) u (at, n) where u.at > clock - l.span
+        union all
+        select greatest(p.fits_at, clock), p.cost, case when p.is_near then p.cost else 0 end
+        from _places_ahead(l.line, l.amount, l.span, queue_id, subject.priority, since, clock) p
+        where p.fits_at < 'infinity'
+      ) e (at, n, reserved)
+    ) s (at, reserved, later)
+  ) turn;
 end
 $$;

@@ -15,7 +15,7 @@ begin
   return (
     select p
     from _limit_state(limits[1], clock) l
-    cross join lateral _valid_places(l.line, clock) p
-    where p.queue_id = _own_place.queue_id);
+    cross join lateral unnest(l.line) p
+    where case when p.queue_id = _own_place.queue_id then _is_valid_place(p, clock) end);
 end
 $$;

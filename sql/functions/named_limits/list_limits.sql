@@ -38,7 +38,8 @@ begin
     array(select jsonb_array_elements_text(queues_by_limit -> n.name)),
     array(
       select (select q.name collate "default" from queue q where q.id = p.queue_id and q.current)
-      from _valid_places(l.line, clock) p
+      from unnest(l.line) p
+      where _is_valid_place(p, clock)
       order by p.priority desc, p.since, p.queue_id)
   from named_limit n
   cross join lateral _limit_state(n.name, clock) l

@@ -41,9 +41,9 @@ most one second, because a job reaches the provider a varying time after its cla
 
 A claim stops at the first job that does not fit in all the limits of its queue. The queue then
 waits in line: other queues leave room for that job, unless theirs has a higher priority, or the
-same priority and has waited longer. The queue loses its place when it starts a job, or if no
-consumer claims within a second of the time at which the job fits. A job that costs more than
-`amount` runs alone in an empty window.
+same priority and has waited longer. Once the job fits, lower priorities wait until its queue has
+claimed. The queue loses its place when it starts a job, or if no consumer claims within a second of
+the time at which the job fits. A job that costs more than `amount` runs alone in an empty window.
 
 A claim that finds a due job locks the limits of its queue until the transaction ends, and other
 claims under these limits return no jobs meanwhile. Commit each claim at once.

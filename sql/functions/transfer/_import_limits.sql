@@ -27,9 +27,9 @@ begin
     perform pg_advisory_xact_lock(_named_limit_lock_key(given.name));
     -- drop_limit can leave a row of an earlier limit with this name.
     delete from limit_usage u where u.name = given.name;
-    insert into limit_usage (name, seq, started_at, costs, line)
+    insert into limit_usage (name, seq, started_at, costs)
     select given.name, 1, array(select least(u.at, clock) from unnest(given.started_at) u (at)),
-      given.costs, '[]';
+      given.costs;
   end loop;
 exception when invalid_parameter_value then
   declare

@@ -49,6 +49,8 @@ class Simulation:
         self.jobs: dict[str, list[Job]] = {queue: [] for queue in QUEUES}
         self.line: dict[str, dict[str, int]] = {queue: {} for queue in QUEUES}
         """The largest costs for which each queue may have a place in a line."""
+        self.urgent: set[str] = set()
+        """The queues whose place may have the higher priority."""
         self.limits = {
             name: Limit(5, 5 * SECOND, named=name in NAMED)
             for names in QUEUES.values()
@@ -113,6 +115,9 @@ class Simulation:
         jobs = sorted(self.jobs[queue])[:n]
         costs = [job.costs for job in jobs]
         line = [place for other, place in self.line.items() if other != queue]
+        if any(job.negated_priority == 0 for job in jobs):
+            # A queue that waits with a higher priority may have the whole limit for one claim.
+            line += [dict.fromkeys(QUEUES[other], max(AMOUNTS)) for other in self.urgent - {queue}]
         least, most = must_fit(limits, self.now, costs, line), may_fit(limits, self.now, costs)
 
         query = "array(select c.job_id from claim(%s, 'w', %s) c, ack(c.job_id, c.token))"
@@ -127,7 +132,11 @@ class Simulation:
         self.limits |= charged(limits, self.now, costs[:taken])
         self.jobs[queue] = [job for job in self.jobs[queue] if job.job_id not in claimed]
         place = self.line[queue] = {} if taken else self.line[queue]
+        if taken:
+            self.urgent.discard(queue)
         if taken < len(jobs):
+            if jobs[taken].negated_priority < 0:
+                self.urgent.add(queue)
             for name in limits:
                 place[name] = max(place.get(name, 0), costs[taken].get(name, 1))
 

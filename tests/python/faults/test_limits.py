@@ -12,7 +12,7 @@ FAULTS = {
     None: [],
     "window": [trigger("before insert on job", "new.headers := null;", when="new.id > 3")],
     "pause": [trigger("before insert on limit_pause", "return null;")],
-    "starved": [trigger("before insert on limit_usage", "new.line := '[]';")],
+    "starved": [trigger("before insert on limit_usage", "new.fits_at := '{}';")],
     "lost": [trigger("before insert on job", "return null;", when="new.id = 2")],
     "unfinished": [trigger("before insert on job", "new.run_at := 'infinity';", when="new.id = 2")],
 }

@@ -125,3 +125,20 @@ def test_concurrent_consumers_are_charged_for_every_job(stage):
     assert stage.select(USED) == [a, b, 0]
     assert 0 < a <= 60
     assert 0 < b <= 40
+
+
+def test_a_claim_does_not_wait_for_the_drop_of_its_limit(stage):
+    stage.select(create("c", "c"), fill("c"), claim("c", 1))
+    session = stage.session()
+    with session.transaction():
+        run_step(session, "alter_queue('c', reset => '{limits}'), drop_limit('c')")
+        assert stage.select(claim("c")) == 4
+
+
+def test_a_queue_that_finds_the_limit_locked_is_told_to_claim_before_it_loses_its_place(stage):
+    stage.select(claim("a"), claim("ab"), "set_limit('a', 5, '2 hours')")
+    assert overlap(stage, claim("a"), claim("ab")) == 0
+    # The place is for the old interval, which ends an hour before the job can start.
+    assert 3_000_000 < stage.select("claim_delay_ms('ab', 10000000)") <= 3_601_500
+    stage.select(claim("ab"))
+    assert stage.select("claim_delay_ms('ab', 10000000)") > 7_000_000

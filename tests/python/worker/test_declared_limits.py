@@ -150,6 +150,11 @@ def test_other_values_are_no_obstacle(client, caplog, checks):
     assert [one.amount for one in client.limits()] == [50, 50]
 
 
+def test_a_limit_that_no_queue_uses_is_reported(client, caplog):
+    application(client, {}).worker().run(until_idle=True)
+    assert "limit api: holds no job" in caplog.text
+
+
 @pytest.mark.parametrize("create_queues", [False, True])
 def test_a_worker_creates_the_limits_before_the_queues(client, caplog, create_queues):
     tasks = application(client, DECLARATIONS["limit api"])

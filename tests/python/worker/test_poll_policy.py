@@ -70,6 +70,12 @@ def test_pauses_are_short_if_no_notification_is_promised(queue, outcome):
     assert queue.notified(outcome) == 0.01
 
 
+def test_a_queue_at_its_limit_is_not_polled_often_before_its_time(queue):
+    assert queue.notified("blocked", due_in=60) == 0.5
+    assert [queue.timed("blocked", due_in=60) for _ in range(4)] == [1, 2, 4, 5]
+    assert queue.timed("blocked", due_in=0.2) == 0.2
+
+
 def test_pauses_are_short_without_a_listener(queue):
     queue.policy.set_listening(False)
     assert [queue.timed(has_jobs=True) for _ in range(3)] == [0.01] * 3

@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
-select plan(27);
+select plan(32);
 
 select set_limit('tokens', 100, '10 s');
 select pg_temp.limited('big'), pg_temp.limited('small'), pg_temp.limited('urgent');
@@ -31,6 +31,7 @@ select is(pg_temp.take('small'), '14', 'so neither starves');
 select pg_temp.after(23), pg_temp.put('big', '99 98'), pg_temp.take('big');
 select pg_temp.after(33);
 select is(pg_temp.take('big'), '', 'a queue waits for an earlier one');
+select pg_temp.after(33.1);
 select is(pg_temp.take('small'), '15', 'which starts one job, and is then last');
 select is(pg_temp.line(), '{big,small}', 'the line has changed');
 
@@ -58,7 +59,7 @@ select pg_temp.wait_at(300), pause_queue('big');
 select is(pg_temp.take('small'), '20', 'nor does a paused queue');
 select resume_queue('big');
 select pg_temp.wait_at(400), pg_temp.take('small');
-select is(claim_delay_ms('small', 60000), 11000, 'a later queue sleeps until the place ends');
+select is(claim_delay_ms('small', 60000), 21000, 'a later queue sleeps until its own turn');
 select pg_temp.after(411.9);
 select is(pg_temp.take('small'), '', 'the consumer has a second to use its place');
 select pg_temp.after(412);
@@ -83,11 +84,23 @@ select pg_temp.put('a', '1 2'), pg_temp.put('b', '3 4');
 select pg_temp.take('a'), pg_temp.after(700.01), pg_temp.take('b');
 select is(claim_delay_ms('b'), 210, 'the second queue sleeps for the start of the first');
 
+select pg_temp.limited('c', '{fast}'), pg_temp.put('c', '5'), pg_temp.take('c');
+select is(claim_delay_ms('c'), 320, 'and the third for that of the second');
+
 -- Polling writes nothing.
 select max(seq) as seq from limit_usage where name = 'fast' \gset
 select pg_temp.after(700.02), pg_temp.take('a'), pg_temp.take('b');
 select is(max(seq), :seq::bigint, 'an unchanged place is not written again')
 from limit_usage where name = 'fast';
+
+-- When room becomes free, a higher priority takes as much as its claim asks for.
+select pg_temp.after(800), pg_temp.put('urgent', '100 21 22 23', priority => 1);
+select pg_temp.take('urgent'), pg_temp.put('small', '24 25'), pg_temp.after(801);
+select pg_temp.take('small'), pg_temp.after(811);
+select is(pg_temp.take('small'), '', 'a lower priority that claims first gets nothing');
+select is(claim_delay_ms('small'), 50, 'and tries again soon');
+select is(pg_temp.take('urgent'), '21 22 23', 'the higher one gets all its jobs');
+select is(pg_temp.take('small'), '24', 'the lower one gets the rest');
 
 select * from finish();
 rollback;

@@ -4,7 +4,7 @@ set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
 \ir ../support/costs.sql
-select plan(10);
+select plan(11);
 
 select set_limit('tokens', 100, '1 hour');
 select pg_temp.limited('q'), pg_temp.limited('other');
@@ -49,6 +49,10 @@ select set_limit('tokens', 49, '1 hour');
 select matches(detail, '^job \d+ costs (50|60), but limit "tokens" is 49 per 01:00:00$',
   'a lower limit makes a job oversized')
 from doctor() where finding = 'oversized job';
+
+select set_limit('spare', 1, '1 s');
+select is(array_agg(subject), array['limit "spare"'], 'a limit without a queue is reported')
+from doctor() where finding = 'unused limit';
 
 select * from finish();
 rollback;

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
 from ...models import LimitInfo
+from .._limit import Limit, limit_names
 from .base import BaseClient
 
 
@@ -37,7 +38,7 @@ class ControllingLimits(BaseClient):
 
     async def pause_limit(
         self,
-        names: str | Sequence[str],
+        names: str | Limit | Sequence[str | Limit],
         duration: timedelta | None = None,
         *,
         conn: AsyncJoinable | None = None,
@@ -47,12 +48,12 @@ class ControllingLimits(BaseClient):
         A pause is never shortened, but a duration of zero resumes. Returns False if nothing
         changed. A handler raises `PauseLimit` instead.
         """
-        names = [names] if isinstance(names, str) else names
+        names = limit_names([names] if isinstance(names, str | Limit) else names)
         changed: bool = await self._value(conn, "pause_limits", names=names, duration=duration)
         return changed
 
     async def resume_limit(
-        self, names: str | Sequence[str], *, conn: AsyncJoinable | None = None
+        self, names: str | Limit | Sequence[str | Limit], *, conn: AsyncJoinable | None = None
     ) -> bool:
         """Resume one or several named limits. Return False if none was paused."""
         return await self.pause_limit(names, timedelta(0), conn=conn)

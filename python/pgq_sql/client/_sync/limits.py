@@ -7,6 +7,7 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
 from ...models import LimitInfo
+from .._limit import Limit, limit_names
 from .base import BaseClient
 
 
@@ -37,7 +38,7 @@ class ControllingLimits(BaseClient):
 
     def pause_limit(
         self,
-        names: str | Sequence[str],
+        names: str | Limit | Sequence[str | Limit],
         duration: timedelta | None = None,
         *,
         conn: Joinable | None = None,
@@ -47,11 +48,13 @@ class ControllingLimits(BaseClient):
         A pause is never shortened, but a duration of zero resumes. Returns False if nothing
         changed. A handler raises `PauseLimit` instead.
         """
-        names = [names] if isinstance(names, str) else names
+        names = limit_names([names] if isinstance(names, str | Limit) else names)
         changed: bool = self._value(conn, "pause_limits", names=names, duration=duration)
         return changed
 
-    def resume_limit(self, names: str | Sequence[str], *, conn: Joinable | None = None) -> bool:
+    def resume_limit(
+        self, names: str | Limit | Sequence[str | Limit], *, conn: Joinable | None = None
+    ) -> bool:
         """Resume one or several named limits. Return False if none was paused."""
         return self.pause_limit(names, timedelta(0), conn=conn)
 

@@ -287,6 +287,11 @@ class PollPolicy:
         return 0.0
 
     def _next_pause(self, event: Event, answer: Answer) -> float:
+        is_limited = answer.outcome == "blocked" and answer.due_in is not None
+        if is_limited and self.is_listening and self.should_listen:
+            # The server has said when the limit allows a start, and announces any earlier one.
+            pause = 0.0 if answer.has_jobs else self._doubled(self.pause)
+            return max(pause, self.timings.first_listening_pause)
         if event is TOOK_SOME or event is TOOK_UNDER_LOAD or answer.outcome == "again":
             return 0.0
         expects_notification = self.is_listening and answer.outcome == "idle"

@@ -77,9 +77,10 @@ class PauseLimit(Snooze):
     No queue that uses one of them starts a job until then. The job keeps its attempt, and is
     released after the pause has been committed. This needs only the capability `worker`.
 
-    A longer pause is not shortened. A duration below 1 ms, even a negative one, counts as 1 ms, so
-    it never resumes a limit. The worker logs an error for a limit that does not exist, and pauses
-    the others. A job whose queue uses none of the limits is snoozed for `duration`.
+    A longer pause is not shortened. A duration of zero or less counts as one second, so that it
+    neither resumes a limit nor lets one job use it up. The worker logs an error for a limit that
+    does not exist, and pauses the others. A job whose queue uses none of the limits is snoozed for
+    `duration`.
     """
 
     __module__ = "pgq_sql"
@@ -231,7 +232,7 @@ def checked_pause(duration: object, until: object) -> Pause:
 def checked_limit_pause(duration: object) -> timedelta:
     """Return the duration of a limit's pause. It is never zero, which would resume the limit."""
     if isinstance(duration, timedelta):
-        duration = max(duration, MIN_DURATION)
+        duration = max(duration, MIN_DURATION) if duration > timedelta(0) else timedelta(seconds=1)
     return checked_delay(duration, "duration")
 
 
