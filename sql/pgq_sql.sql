@@ -38919,7 +38919,7 @@ begin
     select e.reason, e.detail,
       -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
-          'rate limit', 'no live worker') then null
+          'rate limit', 'limit paused', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until
@@ -41394,6 +41394,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   given record;
+  given_line bigint;
 begin
   for given in
     select l.line, r.name, r.amount, r.per, u.started_at, u.costs,
@@ -41403,6 +41404,7 @@ begin
     where l.type = 'named_limit'
     order by r.name
   loop
+    given_line := given.line;
     continue when not create_limit(given.name, given.amount, given.per);
     insert into limit_pause select given.name, given.until where given.until > clock;
     continue when given.costs is null;
@@ -41419,7 +41421,7 @@ exception when invalid_parameter_value then
     hint text;
   begin
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception 'line %: %', given.line, sqlerrm
+    raise exception 'line %: %', given_line, sqlerrm
       using errcode = '22023', detail = detail, hint = hint;
   end;
 end
@@ -47406,10 +47408,16 @@ begin
     exit when is_final;
   end loop;
 
-  select chosen.use_round_robin, '{}'::bigint[], fit.admitted, chosen.clock, chosen.skipped_jobs,
-    chosen.reached_target, chosen.jobs_may_remain, chosen.states, fit.ids, fit.keys
-  into use_round_robin, free, candidates, clock, skipped_jobs, reached_target, jobs_may_remain,
-    states, ids, keys;
+  use_round_robin := chosen.use_round_robin;
+  free := '{}';
+  candidates := fit.admitted;
+  clock := chosen.clock;
+  skipped_jobs := chosen.skipped_jobs;
+  reached_target := chosen.reached_target;
+  jobs_may_remain := chosen.jobs_may_remain;
+  states := chosen.states;
+  ids := fit.ids;
+  keys := fit.keys;
 end
 $$;
 

@@ -71,9 +71,15 @@ begin
     exit when is_final;
   end loop;
 
-  select chosen.use_round_robin, '{}'::bigint[], fit.admitted, chosen.clock, chosen.skipped_jobs,
-    chosen.reached_target, chosen.jobs_may_remain, chosen.states, fit.ids, fit.keys
-  into use_round_robin, free, candidates, clock, skipped_jobs, reached_target, jobs_may_remain,
-    states, ids, keys;
+  use_round_robin := chosen.use_round_robin;
+  free := '{}';
+  candidates := fit.admitted;
+  clock := chosen.clock;
+  skipped_jobs := chosen.skipped_jobs;
+  reached_target := chosen.reached_target;
+  jobs_may_remain := chosen.jobs_may_remain;
+  states := chosen.states;
+  ids := fit.ids;
+  keys := fit.keys;
 end
 $$;

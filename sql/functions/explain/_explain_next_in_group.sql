@@ -48,7 +48,7 @@ begin
     select e.reason, e.detail,
       -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
-          'rate limit', 'no live worker') then null
+          'rate limit', 'limit paused', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until

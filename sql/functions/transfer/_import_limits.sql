@@ -12,6 +12,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   given record;
+  given_line bigint;
 begin
   for given in
     select l.line, r.name, r.amount, r.per, u.started_at, u.costs,
@@ -21,6 +22,7 @@ begin
     where l.type = 'named_limit'
     order by r.name
   loop
+    given_line := given.line;
     continue when not create_limit(given.name, given.amount, given.per);
     insert into limit_pause select given.name, given.until where given.until > clock;
     continue when given.costs is null;
@@ -37,7 +39,7 @@ exception when invalid_parameter_value then
     hint text;
   begin
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception 'line %: %', given.line, sqlerrm
+    raise exception 'line %: %', given_line, sqlerrm
       using errcode = '22023', detail = detail, hint = hint;
   end;
 end

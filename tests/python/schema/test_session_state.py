@@ -11,6 +11,7 @@ from support.schema.schema_lint import SCHEMA
 ACCEPTED = {
     ("_advance_heads", "first_ready has several sources"),
     ("_choose_candidates", "front has several sources"),
+    ("_lease_in_rounds", "chosen has several sources"),
 }
 
 DEFINITIONS = """
