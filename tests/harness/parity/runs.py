@@ -73,6 +73,7 @@ def _enqueue(client, setup, scenarios):
     for queue in {"plain", "timed", *(one.queue for one in scenarios)}:
         client.create_queue(queue, max_attempts=2, keep_done=HOUR, retry_delay=timedelta(0))
     client.alter_queue("plain", group_limit=1)
+    client.create_limit("provider", 1, HOUR)
     case_of = {}
     for case, one, form in cases(setup, scenarios):
         task = {"task": f"{one.queue} {form}"} if setup.typed else {}

@@ -6,7 +6,7 @@ import sys
 from datetime import timedelta
 
 from harness.parity.scenario import HOUR, dead, note, resolved, retried, scenario
-from pgq_sql import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
+from pgq_sql import AbandonLease, DeadLetter, PauseGroup, PauseLimit, Retry, Snooze
 
 
 @scenario(
@@ -140,6 +140,20 @@ async def pause_group(job):
     if not await resolved(job.get_progress()):
         job.set_progress(1)
         raise PauseGroup(timedelta(milliseconds=200))
+
+
+@scenario(
+    options={"group_key": "limited"},
+    notes=[1, 1],
+    counts="released acked",
+    progress=[1],
+    log=["INFO limit provider paused for *"],
+)
+async def pause_limit(job):
+    note(job, job.attempt)
+    if not await resolved(job.get_progress()):
+        job.set_progress(1)
+        raise PauseLimit("provider", timedelta(milliseconds=200))
 
 
 ABANDONED = {
