@@ -8,7 +8,7 @@ from support.guards import assert_lists
 from support.postgres.sql import scalar
 
 KEPT = """
-    access_grant alembic_version import_id import_line lane mark queue queue_option
+    access_grant alembic_version import_id import_line lane mark named_limit queue queue_option
     remote_subscription routine subscription
 """.split()  # noqa: SIM905
 
