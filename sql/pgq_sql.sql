@@ -704,10 +704,11 @@ set local pgq_install.added_functions = '{
 "blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
 "change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
 "child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
-"claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
-"count_dead_letters(text,integer)", "count_jobs(text,text)", "count_matching(jsonb,integer)",
-"count_matching_by_error(jsonb,integer)", "count_retrying_by_error(jsonb,integer)",
-"count_substates(text,integer)", "crashing_jobs()", "create_limit(text,bigint,interval)",
+"claim_group(text,text,integer,interval)", "count_children(bigint[])",
+"count_dead_by_error(text,integer)", "count_dead_letters(text,integer)", "count_jobs(text,text)",
+"count_matching(jsonb,integer)", "count_matching_by_error(jsonb,integer)",
+"count_retrying_by_error(jsonb,integer)", "count_substates(text,integer)", "crashing_jobs()",
+"create_limit(text,bigint,interval)",
 "create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
 "dead_letter(bigint,bigint,text)", "dead_letter_job(bigint,text)",
 "dead_letter_many(bigint[],bigint[],text[])",
@@ -4988,6 +4989,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
+    'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
     'drop_limit(text)',
     'end_action(text,text)',
@@ -5779,6 +5781,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
@@ -32077,11 +32080,48 @@ end;
 
 comment on function _letter_options is 'Private: returns the options of the job that a dead letter describes, or null if the payload is not that of a dead letter.';
 
--- child_counts: counts the children of jobs by state.
+-- child_counts: returns the columns of count_children except `cancelled`.
 --
--- Raises: 22023 for null.
+-- Raises: as count_children.
 create or replace function child_counts(job_ids bigint[])
 returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return query
+  select c.job_id, c.total, c.unfinished, c.suspended, c.dead from count_children(job_ids) c;
+end
+$$;
+
+comment on function child_counts is $comment$
+Counts the children of jobs as `count_children` does, without the column `cancelled`.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;
+
+-- count_children: counts the children of jobs by state.
+--
+-- Raises: 22023 for null.
+create or replace function count_children(job_ids bigint[])
+returns table (
+  job_id bigint,
+  total bigint,
+  unfinished bigint,
+  suspended bigint,
+  dead bigint,
+  cancelled bigint
+)
 language plpgsql
 stable
 security definer
@@ -32099,7 +32139,7 @@ begin
   return query
   select l.job_id, count(*), count(*) filter (where l.outcome is null),
     count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
-    count(*) filter (where l.outcome = 'dead')
+    count(*) filter (where l.outcome = 'dead'), count(*) filter (where l.outcome = 'cancelled')
   from link l
   left join lateral (
     select x.run_at, x.turn from job x where x.id = l.on_id offset 0
@@ -32110,10 +32150,14 @@ begin
 end
 $$;
 
-comment on function child_counts is $comment$
+comment on function count_children is $comment$
 Counts the children of jobs by state.
 
-Returns one row for each given job that has children. `unfinished` includes suspended children.
+Returns one row for each given job that has children, until that job ends. `unfinished` includes
+suspended children. The children that no other column counts have succeeded.
+
+The counts cover one level. If a grandchild dies, `on_dead` usually cancels the child that waits for
+it, so `cancelled` shows the failure of a chain of jobs.
 
 Arguments:
   job_ids: The parents.
@@ -32122,7 +32166,7 @@ Errors: 22023.
 
 Example:
   select pgq_sql.enqueue('emails', parent_id => 2);
-  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  select job_id, total, unfinished from pgq_sql.count_children(array[1, 2]);
   -- 2 | 1 | 1
 $comment$;
 

@@ -299,6 +299,8 @@ class ChildCount:
     unfinished: int
     suspended: int
     dead: int
+    cancelled: int = 0
+    """This includes the children that were cancelled because a child of their own died."""
 
 
 @dataclass(frozen=True, slots=True)

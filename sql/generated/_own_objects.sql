@@ -229,6 +229,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
+    'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
     'drop_limit(text)',
     'end_action(text,text)',

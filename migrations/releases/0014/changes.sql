@@ -3959,6 +3959,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
@@ -5424,6 +5425,7 @@ begin
     '_yield_slot_to_children(bigint)',
     'alter_group_limits(text,text,integer,integer,interval,text[])',
     'begin_action(text)',
+    'count_children(bigint[])',
     'create_limit(text,bigint,interval)',
     'drop_limit(text)',
     'end_action(text,text)',
@@ -8125,6 +8127,33 @@ Example:
   -- 2 | cancelled
 $comment$;
 
+create or replace function child_counts(job_ids bigint[])
+returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return query
+  select c.job_id, c.total, c.unfinished, c.suspended, c.dead from count_children(job_ids) c;
+end
+$$;
+
+comment on function child_counts is $comment$
+Counts the children of jobs as `count_children` does, without the column `cancelled`.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;
+
 comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
@@ -8152,6 +8181,63 @@ Example:
   select pgq_sql.create_queue('reports');
   select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
   -- 5000
+$comment$;
+
+create or replace function count_children(job_ids bigint[])
+returns table (
+  job_id bigint,
+  total bigint,
+  unfinished bigint,
+  suspended bigint,
+  dead bigint,
+  cancelled bigint
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  select l.job_id, count(*), count(*) filter (where l.outcome is null),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
+    count(*) filter (where l.outcome = 'dead'), count(*) filter (where l.outcome = 'cancelled')
+  from link l
+  left join lateral (
+    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
+  ) j on l.outcome is null
+  where l.job_id = any (job_ids) and l.child
+  group by l.job_id
+  order by l.job_id;
+end
+$$;
+
+comment on function count_children is $comment$
+Counts the children of jobs by state.
+
+Returns one row for each given job that has children, until that job ends. `unfinished` includes
+suspended children. The children that no other column counts have succeeded.
+
+The counts cover one level. If a grandchild dies, `on_dead` usually cancels the child that waits for
+it, so `cancelled` shows the failure of a chain of jobs.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.count_children(array[1, 2]);
+  -- 2 | 1 | 1
 $comment$;
 
 create or replace function count_matching(filter jsonb, bound integer default null)

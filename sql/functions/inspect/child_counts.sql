@@ -1,40 +1,21 @@
--- child_counts: counts the children of jobs by state.
+-- child_counts: returns the columns of count_children except `cancelled`.
 --
--- Raises: 22023 for null.
+-- Raises: as count_children.
 create or replace function child_counts(job_ids bigint[])
 returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
 language plpgsql
 stable
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
 as $$
-#variable_conflict use_column
 begin
-  perform _check_not_null('job_ids', job_ids);
   return query
-  select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
-    count(*) filter (where l.outcome = 'dead')
-  from link l
-  left join lateral (
-    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
-  ) j on l.outcome is null
-  where l.job_id = any (job_ids) and l.child
-  group by l.job_id
-  order by l.job_id;
+  select c.job_id, c.total, c.unfinished, c.suspended, c.dead from count_children(job_ids) c;
 end
 $$;
 
 comment on function child_counts is $comment$
-Counts the children of jobs by state.
-
-Returns one row for each given job that has children. `unfinished` includes suspended children.
+Counts the children of jobs as `count_children` does, without the column `cancelled`.
 
 Arguments:
   job_ids: The parents.

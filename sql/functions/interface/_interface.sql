@@ -156,6 +156,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('preview_cancel', 'function', '{observer,control,admin}', '0013', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_children', 'function', '{observer,admin}', '0014', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
       ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),

@@ -18,6 +18,8 @@ SQL_ONLY = {"begin_action", "end_action"}
 # `limits` calls `list_limits`, and the others `pause_limits`. Only workers call `get_queue_limits`.
 CLIENT_ONLY |= {"limits", "pause_limit", "resume_limit"}
 SQL_ONLY |= {"list_limits", "pause_limit", "pause_limits", "get_queue_limits"}
+# The method `child_counts` calls this function.
+SQL_ONLY |= {"count_children"}
 
 
 def hints_of(name):
@@ -80,6 +82,8 @@ def test_results_have_the_columns_of_their_function():
     found["pause_queue_until"] = found["pause_queue"]
     found["wait_advice"] = ("poll_ms", "valid_ms")
     found["preview_cancel"] = ("job_id", "outcome")
+    assert found["child_counts"] == FUNCTIONS["count_children"].columns
+    found["child_counts"] = found["child_counts"][:-1]
     found["next_runs"] = ("run_at",)
     found["settle_and_claim"] = ("outcome", "ordinal", *fields(Job))
     assert found == {name: FUNCTIONS[name].columns for name in FUNCTIONS.keys() - SQL_ONLY}

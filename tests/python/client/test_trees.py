@@ -64,7 +64,19 @@ class TestClient:
         assert client.cancel(three.job_id) == "cancelled"
         (last,) = client.claim("q", "me")
         assert (last.payload, last.parent_id, last.children) == ("p", None, 3)
-        assert client.child_counts([parent]) == [ChildCount(parent, 3, 0, 0, 1)]
+        assert client.child_counts([parent]) == [ChildCount(parent, 3, 0, 0, 1, 1)]
+
+    def test_a_failed_chain_counts_as_cancelled_until_the_parent_ends(self, client):
+        chains = [{"children": [{"payload": outcome}]} for outcome in ("fails", "succeeds")]
+        root = client.enqueue_tree({"queue": "q", "on_dead": "run", "children": chains})[0].job_id
+        while (job := client.claim("q", "me")[0]).job_id != root:
+            if job.payload == "fails":
+                client.dead_letter(job.job_id, job.token)
+            else:
+                client.ack(job.job_id, job.token)
+        assert client.child_counts([root]) == [ChildCount(root, 2, 0, 0, dead=0, cancelled=1)]
+        client.ack(root, job.token)
+        assert client.child_counts([root]) == []
 
     @pytest.mark.parametrize(
         ("on_dead", "state"),

@@ -297,6 +297,7 @@ CALLS = {
     "child_results": "child_results({parent})",
     "preview_cancel": "preview_cancel(array[{parent}])",
     "child_counts": "child_counts(array[{parent}])",
+    "count_children": "count_children(array[{parent}])",
     "grant_access": "grant_access({role}, 'worker')",
     "revoke_access": "revoke_access({role}, 'worker')",
     "repair": "repair()",

@@ -35,6 +35,7 @@ def related_jobs(request: Request, job_id: int) -> Row | None:
         "width": max(x for x, _ in places.values()) + WIDTH + MARGIN,
         "height": max(y for _, y in places.values()) + HEIGHT + MARGIN,
         "truncated": len(found) > MAX_LINKS,
+        "children": next(iter(client_of(request).child_counts([job_id])), None),
     }
 
 

@@ -4,6 +4,6 @@ begin
   select r.*
   from unnest(coalesce(
       (select array_agg(distinct _route_job(j)) from unnest(job_ids) j), array[0])) s,
-    _on_preview_cancel(s, false, job_ids) r
+    _on_{name}(s, false, job_ids) r
   order by r.job_id;
 end
