@@ -370,15 +370,17 @@ set local pgq_install.added_functions = '{
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
 "_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)",
-"_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
-"_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
-"_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
-"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()",
+"_first_lane(bigint)", "_first_parked(bigint,text,bigint,timestamp with time zone)",
+"_first_signal(bigint,text[])", "_fits(jsonb,integer)", "_fixed_interval(interval)",
+"_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])", "_flag_links_on_replica()",
+"_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])", "_flush_wal()",
+"_follow_up_findings()", "_follow_up_option_names()",
 "_follow_up_queues(bigint[],timestamp with time zone)", "_follow_up_request(jsonb)",
 "_forget_counted_starts(bigint,boolean)", "_forget_lost_jobs()",
 "_forget_old_declarations(timestamp with time zone)", "_forward_external_ids(bigint,bigint)",
 "_forward_side_rows(bigint,bigint,boolean)", "_forward_steps(bigint,bigint,integer)",
-"_free_slots(queue,text)", "_function_findings()", "_function_hashes()", "_granted_privileges()",
+"_free_slots(queue,text)", "_free_tenant_slots(bigint[])", "_function_findings()",
+"_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_group_cursors(bigint)", "_group_findings()", "_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
@@ -429,9 +431,10 @@ set local pgq_install.added_functions = '{
 "_is_postponed(bigint,text,timestamp with time zone,bigint)", "_is_predecessor_link(boolean,jsonb)",
 "_is_queue_pattern(text)", "_is_read_committed()", "_is_refunded(bigint,bigint)",
 "_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
-"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
-"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
-"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)",
+"_is_tenant(bigint,text)", "_is_unlogged()", "_is_valid_batch(bigint[],bigint[])",
+"_is_valid_content(jsonb,jsonb,integer)", "_is_valid_duration(interval)",
+"_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
 "_is_valid_key(text)", "_is_valid_place(limit_place,timestamp with time zone)",
 "_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
@@ -491,14 +494,15 @@ set local pgq_install.added_functions = '{
 "_max_refunded_stops()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
 "_max_tested_buckets()", "_may_be_suspect(text)",
 "_may_have_substate(job,timestamp with time zone)", "_mean_failed_seconds(task_minute)",
-"_member_jobs(bigint[])", "_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
-"_move_group_cursor(bigint,bigint,text)", "_move_legacy_history()",
-"_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
+"_member_jobs(bigint[])", "_merge_candidates(bigint[],tid[])", "_misfire_window(text,interval)",
+"_missing_follow_up_queues(integer)", "_move_group_cursor(bigint,bigint,text)",
+"_move_legacy_history()", "_move_recovery_cursor(bigint,timestamp with time zone,bigint)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_limit_lock_key(text)", "_named_zone(text)",
 "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_new_write_limit()", "_next_claim(queue)",
 "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
+"_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
 "_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)",
 "_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
@@ -530,8 +534,8 @@ set local pgq_install.added_functions = '{
 "_predecessor_mark()", "_predecessor_of(bigint,bigint,text)", "_prepare_first_registration()",
 "_preview_dependents(bigint[])", "_priority_of(bigint)", "_privilege_findings()",
 "_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
-"_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
-"_purge_by_own_retention(bigint,integer)",
+"_prune_parked_ranks(bigint,text,bigint)", "_prune_schedule(text,timestamp with time zone)",
+"_publish_each(queue[],job_request)", "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
 "_purge_dead_jobs(queue,integer)",
 "_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
@@ -557,7 +561,7 @@ set local pgq_install.added_functions = '{
 "_record_group_limit_sweep(timestamp with time zone)",
 "_record_link_outcome(bigint[],text,jsonb[],text[])",
 "_record_maintenance_failure(bigint,timestamp with time zone)",
-"_record_moved_jobs(bigint[],integer)",
+"_record_moved_jobs(bigint[],integer)", "_record_parked_ranks(bigint[])",
 "_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
 "_record_progress(bigint)", "_record_replacement(bigint,bigint,text)",
 "_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
@@ -903,8 +907,8 @@ set local pgq_install.added_relations = '{
 {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,e9c752d862ee5af858b3b465afc6c1b2},
 {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
 {named_limit,eba2da69c45674416fa671625a0da4ab}, {named_limits,dd9697a1946479048f570c77f8906190},
-{operator_action,48f6fb45616781a868dd38f3e9565f3b}, {passed_over,3e84f3c72b916ef1d2cab6c8b14fa408},
-{passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{operator_action,48f6fb45616781a868dd38f3e9565f3b}, {parked_rank,09b264f5a52c666c2f9f8cc0e37d4fae},
+{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
 {postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
 {queue,0accc439407b9b278f1db6d4b310a61b}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
 {queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
@@ -2812,6 +2816,39 @@ comment on column postponed_job.group_key is 'Key of the job''s group.';
 comment on column postponed_job.run_at is 'The run_at that the job was given.';
 comment on column postponed_job.job_id is 'Id of the job.';
 
+-- parked_rank: hints that order the parked jobs of tenants by priority.
+--
+-- The index job_line sorts a group by time, so it cannot find an urgent job behind a backlog. The
+-- jobs of a queue's lowest lane need no hint, so the table stays empty with one priority.
+--
+-- A row applies only while its job is parked with this lane and position, so other changes of the
+-- job need not delete it. The index is not unique, because an insert would then wait for a
+-- transaction that deletes an equal row.
+create table parked_rank (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  lane_id bigint not null,
+  group_position timestamptz not null,
+  job_id bigint not null,
+  sweep_at timestamptz not null
+);
+
+create index parked_rank_order on parked_rank (
+  queue_id, group_key, lane_id desc, group_position, job_id);
+create index parked_rank_sweep on parked_rank (sweep_at);
+
+-- Without a primary key, a published table needs this to allow updates and deletes.
+alter table parked_rank replica identity full;
+
+comment on table parked_rank is
+  'Hints for the order of the parked jobs of tenants. Written by _record_parked_ranks.';
+comment on column parked_rank.queue_id is 'Id of the queue.';
+comment on column parked_rank.group_key is 'Key of the job''s group.';
+comment on column parked_rank.lane_id is 'Lane of the job when it was parked.';
+comment on column parked_rank.group_position is 'Its position in the group at that time.';
+comment on column parked_rank.job_id is 'Id of the job.';
+comment on column parked_rank.sweep_at is 'When a sweep next checks whether the job is stored.';
+
 -- queue_minute: the time series of each queue, for the minutes in which it was not idle.
 --
 -- A writer that finds the row of a minute locked adds another row, so writers never wait. Readers
@@ -4678,6 +4715,10 @@ as $$
       '(key)'),
     ('operator_action_age', 'operator_action', 'plain',
       '(began_at)'),
+    ('parked_rank_order', 'parked_rank', 'plain',
+      '(queue_id, group_key, lane_id desc, group_position, job_id)'),
+    ('parked_rank_sweep', 'parked_rank', 'plain',
+      '(sweep_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -4827,8 +4868,10 @@ begin
     '_exported_schedules(bigint[])',
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
+    '_first_parked(bigint,text,bigint,timestamp with time zone)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
+    '_free_tenant_slots(bigint[])',
     '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
@@ -4857,6 +4900,7 @@ begin
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_tenant(bigint,text)',
     '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
     '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
@@ -4890,11 +4934,13 @@ begin
     '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
     '_member_jobs(bigint[])',
+    '_merge_candidates(bigint[],tid[])',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
     '_named_limit_lock_key(text)',
     '_new_write_limit()',
+    '_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
@@ -4914,6 +4960,7 @@ begin
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
+    '_prune_parked_ranks(bigint,text,bigint)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queue_limits(bigint)',
     '_queues_of_limits(text[])',
@@ -4926,6 +4973,7 @@ begin
     '_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
+    '_record_parked_ranks(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
     '_relation_classes()',
@@ -5014,6 +5062,7 @@ begin
     'named_limit',
     'named_limits',
     'operator_action',
+    'parked_rank',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -8943,7 +8992,7 @@ return case when _budget_is_per_queue(n) then 100000::bigint - n else 0::bigint 
 comment on function _renewable_rows is 'Private: returns how many rows sweep(n) may add to its first n through _renew_budget. A call stops adding rows at a total of 100,000.';
 
 -- _job_writes: returns a counter that increases with each job that this transaction updates or
--- deletes.
+-- deletes, and with each hint that it writes for one.
 --
 -- Notes:  The server counts the rows, so the counter includes all that a step causes indirectly.
 create or replace function _job_writes()
@@ -8951,9 +9000,10 @@ returns bigint
 language sql
 volatile
 return pg_stat_get_xact_tuples_updated('job'::regclass)
+  + pg_stat_get_xact_tuples_inserted('parked_rank'::regclass)
   + _cost_of_ending() * pg_stat_get_xact_tuples_deleted('job'::regclass);
 
-comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes.';
+comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes, and with each hint that it writes for one.';
 
 -- _new_write_limit: returns the value of _job_writes at which a call that begins to claim now must
 -- stop parking, unparking, evaluating or cancelling the jobs in its way.
@@ -12833,6 +12883,50 @@ $$;
 
 comment on function _first_job_is_locked is 'Private: returns whether another transaction has locked the job that a group must start next.';
 
+-- _waiting_in_group: returns the jobs of a group that hold no slot, in the order of the group.
+--
+-- Notes:  The index job_line sorts each value of `turn` separately, so a call reads one `state`.
+--         It omits the jobs whose position is after `due_by`, which may be infinity. A job can have
+--         an earlier position and still not be due, for example if it is suspended.
+--         The planner inlines this function, so the caller's settings apply.
+--         Its conditions and LIMIT reach the index scan. FOR UPDATE does not, so the functions that
+--         park and unpark jobs write the scan out.
+create or replace function _waiting_in_group(
+  queue_id bigint,
+  key text,
+  state integer,
+  tail timestamptz,
+  due_by timestamptz
+)
+returns table (
+  ctid tid,
+  id bigint,
+  group_position timestamptz,
+  lane_id bigint,
+  run_at timestamptz,
+  expires_at timestamptz,
+  started boolean,
+  unevaluated boolean
+)
+language sql
+stable
+as $$
+  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.expires_at, _has_started(j.token),
+    _needs_evaluation(j.linked, j.children)
+  from job j
+  where _queue_of(j.lane_id) = queue_id
+    and j.group_key = key
+    and j.turn = state
+    and j.turn <> _turn_holds_slot()  -- The predicate of job_line.
+    -- Starting at the queue's tail skips the index entries of finished jobs. Only queued jobs are
+    -- known to lie above it, because the others keep their position when their run_at changes.
+    and _group_position(j) >= case state when _turn_queued() then tail else '-infinity' end
+    and _group_position(j) <= due_by
+  order by _group_position(j), j.id
+$$;
+
+comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
+
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
 -- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
@@ -12867,26 +12961,33 @@ begin
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock));
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock)) h
+    where limits.slots = 1 or h.run_at <= clock;
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
+  -- A job that follows a parked one takes no slot, because it cannot start first. That happens when
+  -- _hold_group parks a retried job after it has postponed a later one, or a tenant an urgent job.
   with first_unparked as (
-    select w.group_position, w.id
+    select case when limits.slots > 1 then -w.lane_id else 0 end as rank, w.group_position, w.id
     from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
     where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select w.group_position, w.id
-    from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
-    where w.expires_at is null or w.expires_at > clock
-    limit 1
+    (
+      select 0, w.group_position, w.id
+      from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+      where limits.slots = 1 and (w.expires_at is null or w.expires_at > clock)
+      limit 1
+    )
+    union all
+    select -p.lane_id, p.group_position, p.id
+    from _first_parked(target.id, group_key, 1, clock) p
+    where limits.slots > 1
   )
   select count(*) into unparked
   from first_unparked u
-  -- A job that follows a parked one takes no slot, because it cannot start first. That happens
-  -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.group_position, u.id) > (select * from first_parked f)) is not true;
+  where ((u.rank, u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;
@@ -12894,6 +12995,50 @@ end
 $$;
 
 comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while the group is paused, exhausted or blocked by a dead job.';
+
+-- _free_tenant_slots: takes the slot from those of the jobs that hold one of a tenant between two
+-- attempts. A job that is due keeps its position. Any other joins the tenant again when it is due.
+--
+-- Locks:  those jobs (SKIP LOCKED); as _unpark_group_jobs.
+create or replace function _free_tenant_slots(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  holders constant bigint[] := array(
+    select j.id from job j
+    where j.id = any (ids)
+      and case when j.turn = _turn_holds_slot() and j.lease_until is null
+        and j.group_key is not null
+        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end
+    for no key update skip locked);
+  items loose_end[];
+begin
+  if holders = '{}' then
+    return;
+  end if;
+  with freed as (
+    update job j
+    set turn = case when j.run_at > clock then _turn_queued() else _turn_unparked() end,
+      resume_at = case when j.run_at <= clock then _group_position(j) end
+    where j.id = any (holders)
+    returning j.run_at, _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+  )
+  select array_agg(f.item) into items from freed f where f.run_at > clock and (f.item).awaited;
+  if items is not null then
+    perform _unpark_group_jobs(items);
+  end if;
+end
+$$;
+
+comment on function _free_tenant_slots is 'Private: takes the slot from those of the jobs that hold one of a tenant between two attempts. A job that is due keeps its position. Any other joins the tenant again when it is due.';
 
 -- _group_cursors: returns the current position of round robin in each lane of a queue that has
 -- groups. A lane without one has the empty key, which starts a new round.
@@ -13139,7 +13284,7 @@ comment on function _head_is_stalled is 'Private: returns whether an unclaimed j
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
 --         that removing it unparks the next. Idle consumers find its time in next_run_at.
---         A group with one slot keeps its holders, which are postponed too, so that no other job
+--         A sequence keeps its holders, which are postponed too, so that no other job
 --         starts between their attempts. The holders of other groups are parked.
 --         A job is postponed by at most an hour, because run_at must be finite.
 create or replace function _hold_group(target queue, key text, n integer)
@@ -13159,6 +13304,7 @@ declare
   limits record;
   holders bigint[];
   postponed bigint[] := '{}'::bigint[];
+  first record;
   waiting bigint;
   had_parked boolean;
   parked boolean;
@@ -13176,8 +13322,6 @@ begin
     return false;
   end if;
 
-  -- The holders of several limited slots are parked together, because one that remained would start
-  -- before the earlier ones.
   holders := array(
     select j.id from job j
     where _queue_of(j.lane_id) = target.id
@@ -13185,7 +13329,7 @@ begin
       and j.turn = _turn_holds_slot()
       and j.run_at between tail and clock
       and j.lease_until is null
-    limit case when limits.slots in (1, unlimited()) then n else 10000 end
+    limit n
     for update skip locked);
   if limits.slots = 1 then
     postponed := holders;
@@ -13195,16 +13339,26 @@ begin
   parked := _park_group_jobs(target, key, holders, n, tail, clock);
 
   if (parked or had_parked) and postponed = '{}' then
+    -- Claims meet the group in the lane of its postponed job, so that must be a tenant's first.
+    select p.id, p.lane_id into first
+    from _first_parked(target.id, key, 1, clock) p where limits.slots > 1;
     select j.id into waiting
     from postponed_job p
     cross join lateral (
       select x.id from job x
       where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+        and (x.lane_id < first.lane_id) is not true
       for no key update skip locked
     ) j
     where p.queue_id = target.id and p.group_key = key and p.run_at > clock
     limit 1;
     if waiting is null then
+      postponed := array(
+        select j.id from job j where j.id = first.id and j.turn + 0 = _turn_parked_group()
+        for update skip locked);
+    end if;
+    -- If that job is locked, the oldest one that is not takes its place, as in a sequence.
+    if waiting is null and postponed = '{}' then
       postponed := array(
         select j.id from job j
         where _queue_of(j.lane_id) = target.id
@@ -13214,7 +13368,7 @@ begin
         order by _group_position(j), j.id
         limit 1
         for update skip locked);
-    elsif not had_parked then
+    elsif waiting is not null and not had_parked then
       -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
       update job j set awaited = true where j.id = waiting;
     end if;
@@ -13259,6 +13413,23 @@ immutable
 return 250;
 
 comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
+
+-- _is_tenant: returns one row, which is true if a group has several slots. Otherwise it is a
+-- sequence.
+--
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _is_tenant(queue_id bigint, key text)
+returns setof boolean
+language sql
+stable
+as $$
+  select 1 < coalesce(
+    (select s.group_limit from group_setting s
+      where s.queue_id = _is_tenant.queue_id and s.group_key = key),
+    (select q.group_limit from queue q where q.id = _is_tenant.queue_id and q.current))
+$$;
+
+comment on function _is_tenant is 'Private: returns one row, which is true if a group has several slots. Otherwise it is a sequence.';
 
 -- _max_groups_per_scan: returns how many groups one scan of a queue may lock or select for parking.
 --
@@ -13308,8 +13479,9 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
---         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
---         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+--         _first_job_is_locked, _park_group_jobs, _hold_group, _free_tenant_slots,
+--         _yield_slot_to_children and _unpark_group_jobs. It tests the group locks, and keeps at
+--         most 16.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
@@ -13321,8 +13493,8 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 --            one and then sees the parked jobs. The flag is rewritten even if it is set, so that a
 --            deleter with an older snapshot fails with 40001 instead of missing them.
 --         4. If a holder is locked, it may be ending. Skip the group or record it in passed_over.
---         5. Park the jobs. These include excess holders, which remain when a batch from
---            claim_group is retried or released.
+--         5. Park the jobs. These include excess holders, which remain when the batch of a
+--            sequence is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
 --         `in_sweep` treats running holders as locked, so that their acks and heartbeats do not
@@ -13395,8 +13567,14 @@ begin
     -- A group with unlimited slots is never full, and can have any number of holders.
     holders := case slots when unlimited() then '{}'
       else _slot_holders(target.id, backlog_key, clock) end;
+    -- Only running jobs keep a tenant full. Its other holders were released without a delay, or
+    -- date from a time when the group had one slot.
+    if slots > 1 and cardinality(holders) >= slots then
+      perform _free_tenant_slots(holders);
+      holders := _slot_holders(target.id, backlog_key, clock);
+    end if;
     excess := '{}';
-    if cardinality(holders) > slots and locks_left > 0
+    if slots = 1 and cardinality(holders) > 1 and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
     then
       continue when not pg_try_advisory_xact_lock(lock_key);
@@ -13488,48 +13666,139 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  highest bigint;
+  ids bigint[];
 begin
   -- test point: park group jobs
-  update job j
-  set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
-  where j.id = any (array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_queued()
-        and _group_position(x) >= tail
-        and _group_position(x) <= clock
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_unparked()
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where x.id = any (excess)
-        and x.turn = _turn_holds_slot()
-        and x.run_at <= clock
-        and x.lease_until is null
-      for update skip locked
-    ));
-  return found;
+  with parked as (
+    update job j
+    set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
+    where j.id = any (array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_queued()
+          and _group_position(x) >= tail
+          and _group_position(x) <= clock
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_unparked()
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where x.id = any (excess)
+          and x.turn = _turn_holds_slot()
+          and x.run_at <= clock
+          and x.lease_until is null
+        for update skip locked
+      ))
+    returning j.id, j.lane_id
+  )
+  select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
+  -- This test spares a queue with one priority the search for its jobs.
+  perform _record_parked_ranks(ids)
+  where exists (select from lane l where l.id >= _first_lane(target.id) and l.id < highest);
+  return ids is not null;
 end
 $$;
 
 comment on function _park_group_jobs is 'Private: parks the due jobs of one group and returns whether there were any.';
+
+-- _prune_parked_ranks: deletes up to n of a tenant's first hints, until one still applies.
+--
+-- Locks:  those rows (SKIP LOCKED).
+create or replace function _prune_parked_ranks(queue_id bigint, key text, n bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  hint record;
+  outdated tid[];
+begin
+  for hint in
+    select p.ctid, exists (
+        select from job j
+        where j.id = p.job_id
+          -- As a row, these columns cannot make the planner choose the index job_line.
+          and row(j.turn, j.lane_id, j.resume_at, j.group_key) is not distinct from
+            row(_turn_parked_group(), p.lane_id, p.group_position, p.group_key)
+        offset 0) as applies
+    from parked_rank p
+    where p.queue_id = _prune_parked_ranks.queue_id and p.group_key = key
+    order by p.lane_id desc, p.group_position, p.job_id
+    limit n
+  loop
+    exit when hint.applies;
+    outdated := outdated || hint.ctid;
+  end loop;
+  if outdated is not null then
+    delete from parked_rank p
+    where p.ctid = any (array(
+      select x.ctid from parked_rank x where x.ctid = any (outdated) for update skip locked));
+  end if;
+end
+$$;
+
+comment on function _prune_parked_ranks is 'Private: deletes up to n of a tenant''s first hints, until one still applies.';
+
+-- _record_parked_ranks: writes the hints for those of the jobs that are parked in a tenant, above
+-- the lowest lane of their queue.
+--
+-- Locks:  none. The caller has locked the jobs.
+create or replace function _record_parked_ranks(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into parked_rank (queue_id, group_key, lane_id, group_position, job_id, sweep_at)
+  select g.queue_id, g.group_key, u.lane_id, u.position, u.id, _now() + interval '1 hour'
+  from (
+    select _queue_of(j.lane_id) as queue_id, j.group_key, array_agg(j.id) as ids,
+      array_agg(j.lane_id) as lanes, array_agg(j.resume_at) as positions
+    from (
+      select x.id, x.lane_id, x.group_key, x.turn, x.resume_at from job x where x.id = any (job_ids)
+      offset 0
+    ) j
+    where j.turn = _turn_parked_group()
+    group by 1, 2
+  ) g
+  cross join lateral (
+    select min(l.id) from lane l
+    where l.id between _first_lane(g.queue_id) and _last_lane(g.queue_id)
+  ) lowest (id)
+  cross join lateral unnest(g.ids, g.lanes, g.positions) u (id, lane_id, position)
+  where (select * from _is_tenant(g.queue_id, g.group_key)) and u.lane_id > lowest.id;
+end
+$$;
+
+comment on function _record_parked_ranks is 'Private: writes the hints for those of the jobs that are parked in a tenant, above the lowest lane of their queue.';
 
 -- _rotate_groups: locks and returns the next n runnable groups of a lane in round-robin order,
 -- other than those in `excluded`, and moves the lane's cursor past them.
@@ -13730,7 +13999,7 @@ comment on function _suspend_job is 'Private: suspends a job. Returns false if i
 
 -- _unpark_group_jobs: unparks the next jobs of the groups named in items and returns their number.
 --
--- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
+-- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes and _prune_parked_ranks.
 -- Notes:  Unparking too early is harmless, because claims enforce the order.
 --         A call unparks about 1,000 jobs at most, or one for each item. Maintenance continues.
 create or replace function _unpark_group_jobs(items loose_end[])
@@ -13750,47 +14019,66 @@ declare
   keys text[];
   ended bigint[];
   slots bigint[];
+  tenants boolean[];
   ids bigint[];
   stamp timestamptz;
 begin
   -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
   -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key), array_agg(g.ended),
-    array_agg(case
-      -- With one slot, the count of free slots cannot exceed the number of items.
-      when q.group_limit = 1 and not exists (
-        select from group_setting s
-        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
-        offset 0)
-      then g.ended
-      else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, ended, slots
+    -- With one slot, the count of free slots cannot exceed the number of items.
+    array_agg(case when q.is_tenant then greatest(g.ended, _free_slots(q.settings, g.group_key))
+      else g.ended end),
+    array_agg(q.is_tenant)
+  into queue_ids, keys, ended, slots, tenants
   from (
     select e.queue_id, e.group_key, count(*) as ended
     from unnest(items) e
     where e.awaited and e.group_key is not null
     group by e.queue_id, e.group_key
   ) g
-  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+  cross join lateral (
+    select v as settings, 1 < coalesce((
+      select s.group_limit from group_setting s
+      where s.queue_id = g.queue_id and s.group_key = g.group_key), v.group_limit) as is_tenant
+    from queue v where v.id = g.queue_id and v.current
+    offset 0
+  ) q;
 
   -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs. The groups
   -- have equal shares of the limit, so that each of them can continue.
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, ended, slots) g (queue_id, group_key, ended, slots)
+    from unnest(queue_ids, keys, slots, tenants) g (queue_id, group_key, slots, is_tenant)
     cross join lateral (
       select j.id
       from job j
-      where _queue_of(j.lane_id) = g.queue_id
+      where not g.is_tenant
+        and _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by _group_position(j), j.id
-      limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+      limit g.slots
       for no key update skip locked
     ) x
   );
+  if true = any (tenants) then
+    ids := ids || array(
+      select x.id
+      from unnest(queue_ids, keys, ended, slots, tenants) g (queue_id, key, ended, slots, is_tenant)
+      cross join lateral (
+        select least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+        where g.is_tenant
+      ) share (n)
+      cross join lateral _first_parked(g.queue_id, g.key, share.n, clock) p
+      cross join lateral (
+        -- Adding 0 keeps the planner from using job_line.
+        select j.id from job j where j.id = p.id and j.turn + 0 = _turn_parked_group()
+        for no key update skip locked
+      ) x);
+  end if;
 
   -- 3. If a group got too few jobs although others remain parked, those were locked or beyond its
   -- share. Record the group, so that _retry_unparks tries again.
@@ -13825,56 +14113,18 @@ begin
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
+    if true = any (tenants) then
+      -- The additional rows are the hints of jobs that were cancelled or changed.
+      perform _prune_parked_ranks(g.queue_id, g.key, cardinality(ids) + 1000 / cardinality(keys))
+      from unnest(queue_ids, keys, tenants) g (queue_id, key, is_tenant)
+      where g.is_tenant;
+    end if;
   end if;
   return cardinality(ids)::bigint;
 end
 $$;
 
 comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
-
--- _waiting_in_group: returns the jobs of a group that hold no slot, in the order of the group.
---
--- Notes:  The index job_line sorts each value of `turn` separately, so a call reads one `state`.
---         It omits the jobs whose position is after `due_by`, which may be infinity. A job can have
---         an earlier position and still not be due, for example if it is suspended.
---         The planner inlines this function, so the caller's settings apply.
---         Its conditions and LIMIT reach the index scan. FOR UPDATE does not, so the functions that
---         park and unpark jobs write the scan out.
-create or replace function _waiting_in_group(
-  queue_id bigint,
-  key text,
-  state integer,
-  tail timestamptz,
-  due_by timestamptz
-)
-returns table (
-  ctid tid,
-  id bigint,
-  group_position timestamptz,
-  lane_id bigint,
-  run_at timestamptz,
-  expires_at timestamptz,
-  started boolean,
-  unevaluated boolean
-)
-language sql
-stable
-as $$
-  select j.ctid, j.id, _group_position(j), j.lane_id, j.run_at, j.expires_at, _has_started(j.token),
-    _needs_evaluation(j.linked, j.children)
-  from job j
-  where _queue_of(j.lane_id) = queue_id
-    and j.group_key = key
-    and j.turn = state
-    and j.turn <> _turn_holds_slot()  -- The predicate of job_line.
-    -- Starting at the queue's tail skips the index entries of finished jobs. Only queued jobs are
-    -- known to lie above it, because the others keep their position when their run_at changes.
-    and _group_position(j) >= case state when _turn_queued() then tail else '-infinity' end
-    and _group_position(j) <= due_by
-  order by _group_position(j), j.id
-$$;
-
-comment on function _waiting_in_group is 'Private: returns the jobs of a group that hold no slot, in the order of the group.';
 
 -- _yield_slot_to_children: frees the group slot of a job in a wait if its children cannot end
 -- without that slot, and returns whether it did. The job joins its group again when it is due.
@@ -13932,6 +14182,47 @@ end
 $$;
 
 comment on function _yield_slot_to_children is 'Private: frees the group slot of a job in a wait if its children cannot end without that slot, and returns whether it did. The job joins its group again when it is due.';
+
+-- _first_parked: returns the n parked jobs of a tenant that should start first, in that order.
+--
+-- Notes:  It merges the oldest jobs with those that have a hint, and passes up to 100 hints that no
+--         longer apply. Expired jobs stay parked until a sweep dead-letters them.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _first_parked(queue_id bigint, key text, n bigint, clock timestamptz)
+returns table (id bigint, lane_id bigint, group_position timestamptz)
+language sql
+stable
+as $$
+  (
+    select w.id, w.lane_id, w.group_position
+    from _waiting_in_group(queue_id, key, _turn_parked_group(), null, 'infinity') w
+    where w.expires_at is null or w.expires_at > clock
+    limit n
+  )
+  union
+  (
+    select r.job_id, r.lane_id, r.group_position
+    from (
+      select * from parked_rank p
+      where p.queue_id = _first_parked.queue_id and p.group_key = key
+      order by p.lane_id desc, p.group_position, p.job_id
+      limit n + 100
+    ) r
+    cross join lateral (
+      select j.turn, j.lane_id, j.resume_at, j.expires_at, j.group_key
+      from job j where j.id = r.job_id
+      offset 0
+    ) j
+    where (j.turn, j.lane_id, j.resume_at, j.group_key)
+        = (_turn_parked_group(), r.lane_id, r.group_position, r.group_key)
+      and (j.expires_at is null or j.expires_at > clock)
+    limit n
+  )
+  order by lane_id desc, group_position, id
+  limit n
+$$;
+
+comment on function _first_parked is 'Private: returns the n parked jobs of a tenant that should start first, in that order.';
 
 -- _try_share_limits: keeps the limits of a queue from being lifted until the transaction ends.
 -- Returns false if another transaction may be lifting them.
@@ -14008,12 +14299,12 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- The group is full if at least as many holders as it has slots are running or not yet due.
-    -- The offset finds a row only then.
+    -- The group is full if at least as many holders as it has slots are running, or in a sequence
+    -- not yet due. The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
-        where h.lease_until is not null or h.run_at > clock
+        where h.lease_until is not null or h.run_at > clock and own.slots = 1
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s
@@ -20337,6 +20628,7 @@ begin
     _sweep_side_table('retry_state', n),
     -- These options apply only to a job that is dead or can still die.
     _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
+    _sweep_side_table('parked_rank', n, '6 hours', until_ack => true),
     _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
     _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
@@ -22867,13 +23159,14 @@ comment on function _clean_up_acks is 'Private: releases the keys and slots in `
 -- _end_leases: ends the leases of jobs and returns the jobs to their queues. It returns their ids
 -- in ascending order. Every retry, release and recovery of an expired lease does so here.
 --
--- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
+-- Locks:  as _register_job_lanes and _free_tenant_slots. The caller has locked the jobs, and
+--         notifies idle consumers.
 -- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
 --         delays and errors parallel ids. A null delay means the job's backoff, and a null error
 --         keeps its last one. The jobs in `refunded`, which must ascend too, use no attempt.
 --         `expired` means that a sweep ends the leases, instead of their consumer.
 --         A job that ends is deleted instead. A parent that runs again after its children is
---         reinserted by _reinsert_parents. _release_to_wait may free the slot that is kept here.
+--         reinserted by _reinsert_parents.
 create or replace function _end_leases(
   ids bigint[],
   delays interval[],
@@ -22895,6 +23188,7 @@ declare
   stamp constant timestamptz := _register_job_lanes(ids);
   ended bigint[];
   woken_parents bigint[];
+  delayed bigint[];
 begin
   with updated as (
     update job j
@@ -22907,18 +23201,23 @@ begin
         select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
           j.retry_max_delay, j.retry_jitter, q)
         from queue q where q.version = j.settings)),
-      -- A job in a group keeps its position and its slot.
+      -- A job in a group keeps its position and its slot, except as below.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children
+    returning j.id, j.children, j.group_key is not null and j.run_at > _now() as is_delayed
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0)
-  into ended, woken_parents
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.is_delayed)
+  into ended, woken_parents, delayed
   from updated u;
+
+  -- A tenant has no order to protect, so its other jobs run during the delay.
+  if delayed is not null then
+    perform _free_tenant_slots(delayed);
+  end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
@@ -28033,12 +28332,9 @@ comment on function _pass_wait_deadline is 'Private: moves the deadline of a job
 -- _release_to_wait: releases a job until a deadline. It returns `waiting`, or `lost` if the lease
 -- has just expired.
 --
--- Locks:  as release, _unpark_group_jobs and _yield_slot_to_children. The caller has locked the
---         job's row.
+-- Locks:  as release and _yield_slot_to_children. The caller has locked the job's row.
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
---         In a group with one slot the job keeps that slot, so that the group stays in order,
---         unless its children need it. In other groups it frees its slot, and joins the group again
---         when it is due.
+--         The job of a sequence keeps its slot, unless its children need it.
 --         A parent that was woken before its children had ended is evaluated again.
 --         A job with a successor is cancelled. Its handler must stop as for any other wait.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
@@ -28054,7 +28350,6 @@ as $$
 declare
   clock constant timestamptz := _now();
   delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
-  item loose_end;
 begin
   if release(job_id, token, delay) not in ('released', 'cancelled') then
     return 'lost';
@@ -28063,18 +28358,7 @@ begin
   set children = null, turn = coalesce(j.turn, _turn_queued())
   where j.id = _release_to_wait.job_id and j.children = 0
     and exists (select from link l where l.job_id = j.id and l.child offset 0);
-  select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
-  from job j
-  cross join lateral (
-    select * from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0) q
-  cross join lateral _group_limits(q, j.group_key, clock) l
-  where j.id = job_id and j.group_key is not null and l.slots > 1;
-  if found then
-    update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
-    perform _unpark_group_jobs(array[item]);
-  else
-    perform _yield_slot_to_children(job_id);
-  end if;
+  perform _yield_slot_to_children(job_id);
   return 'waiting';
 end
 $$;
@@ -37362,8 +37646,9 @@ comment on function _restore_batch is 'Private: restores those of the given canc
 --         _unpark_group_jobs.
 -- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
 --         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
---         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
---         moves to the future is queued again, and passes its turn to the next parked job.
+--         The slot holder of a sequence keeps its slot and position, as in a retry. Any other
+--         grouped job that moves to the future is queued again, and passes its turn to the next
+--         parked job.
 --         Without its rows in postponed_job, _wake_groups leaves the job alone even if the new time
 --         equals the end of its group's pause.
 create or replace function _set_run_time(subject job, wanted timestamptz)
@@ -37426,6 +37711,7 @@ begin
       and p.run_at > stamp
       and p.job_id = subject.id;
     perform _unpark_group_jobs(items);
+    perform _free_tenant_slots(array[subject.id]) where due > stamp;
   end if;
   if subject.run_at < 'infinity' then
     perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
@@ -38174,6 +38460,7 @@ begin
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
+      perform _record_parked_ranks(array[job_id]) where ordered;
       perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;
@@ -38662,7 +38949,7 @@ comment on function _explain_backlog is 'Private: returns how many due jobs prec
 -- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
 -- or rate, and a live job.
 --
--- Notes:  Follows the order of _next_in_groups.
+-- Notes:  Follows the order of _next_in_groups and _next_in_tenants.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -38712,16 +38999,16 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select h.id, h.lease_until is not null as leased, h.started, h.group_position
+      select h.id, h.lease_until is not null as leased, h.started, h.lane_id, h.group_position
       from _holders_in_group(target.id, subject.group_key, tail) h
-      where h.lease_until is not null or h.run_at > clock or not h.unevaluated
-        or not exists (
+      where (limits.slots = 1 or h.run_at <= clock)
+        and (h.lease_until is not null or h.run_at > clock or not h.unevaluated or not exists (
           select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
-          offset 0)
+          offset 0))
       union all
       -- The first jobs in each other state.
       select first.id, false, first.started and state.turn <> _turn_parked_group(),
-        first.group_position
+        first.lane_id, first.group_position
       from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
         select w.*
@@ -38739,8 +39026,20 @@ begin
             offset 0))
         limit limits.slots
       ) first
+      union
+      -- A tenant's later jobs can be first by their priority.
+      select p.id, false, false, p.lane_id, p.group_position
+      from _first_parked(target.id, subject.group_key, limits.slots, clock) p
+      where limits.slots > 1
+      union
+      select subject.id, false, false, subject.lane_id, _group_position(subject)
+      where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.group_position, candidate.id
+    group by candidate.id, candidate.leased, candidate.lane_id, candidate.group_position
+    order by candidate.leased desc,
+      case when limits.slots = 1 then bool_or(candidate.started)::integer else candidate.lane_id end
+        desc,
+      candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.
@@ -39777,7 +40076,7 @@ as $$
         'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
         'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
         'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
-        'discarded_job', 'imported_job', 'limit_usage']),
+        'discarded_job', 'imported_job', 'limit_usage', 'parked_rank']),
       ('jobs', false, array[
         'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
       ('logged', true, array[
@@ -41493,6 +41792,7 @@ declare
     where i.kind = 'settings');
   earliest jsonb;
   used record;
+  parked bigint[];
   released bigint := 0::bigint;
 begin
   perform pg_advisory_xact_lock_shared(_import_lock_key(e.id)) from unnest(existing) e (id);
@@ -41519,18 +41819,23 @@ begin
     group by q.id
   ) x;
 
-  insert into job overriding system value
-  select j.*
-  from (
-    select l.fields, q.queue_id,
-      (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
-        as not_before
-    from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
-    where l.type = 'job'
-    window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
-      rows current row)
-  ) x
-  cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j;
+  with inserted as (
+    insert into job overriding system value
+    select j.*
+    from (
+      select l.fields, q.queue_id,
+        (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
+          as not_before
+      from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
+      where l.type = 'job'
+      window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
+        rows current row)
+    ) x
+    cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j
+    returning id, turn
+  )
+  select array_agg(i.id) into parked from inserted i where i.turn = _turn_parked_group();
+  perform _record_parked_ranks(parked);
   return released;
 end
 $$;
@@ -47237,7 +47542,7 @@ declare
   key constant text := (select j.group_key from job j where j.ctid = leader[1]);
 begin
   if key is null then
-    return _order_candidates(ungrouped, '{}', true);
+    return _merge_candidates(ungrouped, '{}');
   end if;
   return _lock_group_batch(target, key, tail, n);
 end
@@ -47247,8 +47552,8 @@ comment on function _choose_batch is 'Private: returns the ctids of the jobs tha
 
 -- _choose_candidates: selects the jobs that one round of _lease_in_rounds should try to lease.
 --
--- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
---         _choose_batch.
+-- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _choose_batch and
+--         _try_lock_ready.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
 --         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made
@@ -47290,7 +47595,6 @@ declare
   within record;
   several boolean := target.group_limit > 1;
   shares integer[];
-  grouped tid[];
   ungrouped bigint[];
   tail timestamptz;
 begin
@@ -47302,9 +47606,7 @@ begin
       target, case when together then 1 else n end, linked, limited, write_limit);
     free := '{}';
     candidates := front.candidates;
-    grouped := candidates;
     states := front.states;
-    several := several or limited;
     jobs_may_remain := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -47342,28 +47644,21 @@ begin
     end if;
     if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       ungrouped := free;
       free := '{}';
     end if;
   end if;
-  -- 2. If a group can have several candidates, none may overtake one that is locked.
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  -- 3. For claim_group, replace the candidates with one batch.
+  -- 2. For claim_group, replace the candidates with one batch.
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
   end if;
-  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- 3. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
   -- claims do not count.
   if n > 1 and max_bytes is not null then
     if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       free := '{}';
     end if;
     candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
@@ -47429,7 +47724,7 @@ begin
     chosen := _choose_candidates(
       target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
     if cardinality(chosen.free) > 0 then
-      chosen.candidates := _order_candidates(chosen.free, chosen.candidates, true);
+      chosen.candidates := _merge_candidates(chosen.free, chosen.candidates);
     end if;
     fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
 
@@ -47736,7 +48031,7 @@ declare
 begin
   if target.group_limit < unlimited() and exists (
       select from _holders_in_group(target.id, key, tail) h
-      where h.lease_until is not null or h.run_at > clock
+      where h.lease_until is not null or h.run_at > clock and target.group_limit = 1
       offset target.group_limit - 1)
     or exists (
       select from dead_job d
@@ -47750,7 +48045,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';
@@ -47808,7 +48103,8 @@ $$;
 
 comment on function _interleave_groups is 'Private: returns the ctids of up to n jobs that may run next in the given groups: the first job of each group, then the second of each, and so on.';
 
--- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
+-- _lock_group_batch: locks up to n runnable jobs of a group and returns their ctids. Those of a
+-- sequence are consecutive.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
@@ -47842,15 +48138,9 @@ begin
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
     array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
-  batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(),
-    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
-  if target.group_limit > 1 then
-    -- Leading jobs that cannot run yet do not block the remaining slots.
-    batch := batch[(
-      select min(u.idx)
-      from unnest(batch) with ordinality u (ctid, idx)
-      where u.ctid is not null):];
+  batch := _next_in_groups(target, array[group_key], null, tail, _now(), least(n, 1000000));
+  if slots > 1 then
+    return _try_lock_ready(batch, n, _now());
   end if;
   batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- To preserve the order, end the batch at the first job that cannot be locked.
@@ -47862,9 +48152,33 @@ begin
 end
 $$;
 
-comment on function _lock_group_batch is 'Private: locks up to n consecutive runnable jobs of a group and returns their ctids.';
+comment on function _lock_group_batch is 'Private: locks up to n runnable jobs of a group and returns their ctids. Those of a sequence are consecutive.';
 
--- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
+-- _merge_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
+create or replace function _merge_candidates(free bigint[], candidates tid[])
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from job x
+    where x.ctid = any (candidates || array(
+      select y.ctid from job y where y.id = any (free) and y.group_key is null))
+    order by x.lane_id desc, x.run_at, x.id);
+end
+$$;
+
+comment on function _merge_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
+-- _next_in_groups: returns the ctids of the jobs that may run next in the given groups. The
+-- statement here is for sequences.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
@@ -47894,31 +48208,26 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  next_jobs constant tid[] := array(
+  next_jobs tid[];
+begin
+  if target.group_limit > 1 then
+    return _next_in_tenants(target, groups, shares, tail, clock, run);
+  end if;
+  next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free, because
     -- that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
-          as free
+        count(*) filter (where not holder.unleased) = 0 as is_free
       from (
-        (
-          select h.ctid, h.lease_until is null as unleased, 1 as slots
-          from _holders_in_group(target.id, g.key, tail) h
-          -- A group with unlimited slots needs no count, and can have many holders. Read only
-          -- those without a lease that have been due longest.
-          where h.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (h.lease_until is null or target.group_limit < unlimited())
-          order by h.run_at
-          limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
-        )
+        select h.ctid, h.lease_until is null as unleased
+        from _holders_in_group(target.id, g.key, tail) h
         union all
-        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- A dead job that blocks the group takes the slot. The subquery runs once, and saves the
         -- lookup for each group if no group of the queue is blocked.
-        select null, false as unleased, target.group_limit as slots
+        select null, false as unleased
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
@@ -47936,7 +48245,7 @@ declare
           ) as stopped
         from (
           (
-            -- Holders between attempts. One that is not ready keeps only its own slot.
+            -- Holders between attempts. One that is not ready keeps the slot.
             select j.ctid, j.id, _has_started(j.token) as started,
               _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
@@ -47956,8 +48265,7 @@ declare
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            -- Read 10 more than the share, because those expired jobs are read but not returned.
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -47970,7 +48278,7 @@ declare
             from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
             where least(w.group_position, w.run_at) <= clock
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -47978,25 +48286,132 @@ declare
             select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
             from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
             where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
         ) candidate
-        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
-        -- jobs may wait for them. A batch needs only one free slot.
+        -- 3. Give the slot to the first candidate, or to a batch. Started jobs come first, because
+        -- other jobs may wait for them.
         order by candidate.started desc, candidate.group_position, candidate.id
-        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+        limit case when slots.is_free then coalesce(run, 1) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
       -- jobs that are not ready, so that the caller can end it there.
       where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
     ) chosen);
-begin
   return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;
 
-comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
+comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups. The statement here is for sequences.';
+
+-- _next_in_tenants: returns the ctids of the jobs that may run next in groups with several slots.
+-- Those of one group are ordered by priority, and then by position.
+--
+-- Locks:  none. The caller must take the group locks before the calling statement begins.
+-- Notes:  The arguments are those of _next_in_groups. Only running jobs use slots here.
+--         No index orders a group by priority. So the candidates are its oldest jobs, and its jobs
+--         at the front of the higher lanes.
+create or replace function _next_in_tenants(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_urgent constant integer := 1000;
+begin
+  return array(
+    -- 1. Decide how many jobs each tenant can start. A batch needs only one free slot.
+    with tenant as materialized (
+      select g.key, g.idx, coalesce(run, least(g.share, slots.free)) as n, oldest.*
+      from unnest(groups, shares) with ordinality g (key, share, idx)
+      cross join lateral (
+        -- A group with unlimited slots needs no count, and can have many holders.
+        select target.group_limit - count(*) as free
+        from _holders_in_group(target.id, g.key, tail) h
+        where target.group_limit < unlimited() and h.lease_until is not null
+      ) slots
+      -- 2. Read its oldest jobs in each state.
+      cross join lateral (
+        select array_agg(o.ctid) as ctids, min(o.lane_id) as lowest_lane
+        from (
+          (
+            select h.ctid, h.lane_id
+            from _holders_in_group(target.id, g.key, tail) h
+            where h.run_at <= clock and h.lease_until is null
+            order by h.run_at
+            limit coalesce(run, least(g.share, slots.free)) + _holder_lookahead()
+          )
+          union all
+          select w.ctid, w.lane_id
+          from (values (_turn_queued()), (_turn_unparked())) state (turn)
+          cross join lateral (
+            select x.ctid, x.lane_id
+            from (
+              select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) y
+              where y.run_at <= clock and (y.expires_at is null or y.expires_at > clock)
+              -- _evaluate_next_in_groups may have left some of the first jobs unevaluated.
+              limit coalesce(run, least(g.share, slots.free)) + 10
+            ) x
+            where not x.unevaluated
+            limit coalesce(run, least(g.share, slots.free))
+          ) w
+        ) o
+        where slots.free > 0
+      ) oldest
+      -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+      -- lookup for each group if no group of the queue is blocked.
+      where slots.free > 0 and not exists (
+        select from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+        offset 0)
+    ), urgent as materialized (
+      -- 3. The tenants share one scan of the higher lanes, which goes only as far as they need.
+      select j.ctid, j.group_key
+      from _lane_heads(target.id, clock) l
+      cross join lateral (
+        select * from _due_in_lane(l.id, l.head, l.head_id, clock) x where x.ready limit max_urgent
+      ) j
+      where l.id > (select min(t.lowest_lane) from tenant t)
+      limit max_urgent
+    )
+    -- 4. Choose the first of these jobs.
+    select chosen.ctid
+    from tenant t
+    left join lateral _first_parked(target.id, t.key, 1, clock) parked on true
+    cross join lateral (
+      select j.ctid, j.lane_id, _group_position(j) as group_position, j.id
+      from job j
+      where j.ctid = any (
+          t.ctids || array(select u.ctid from urgent u where u.group_key = t.key limit t.n))
+        and not _needs_evaluation(j.linked, j.children)
+        and (j.expires_at is null or j.expires_at > clock)
+        -- No job passes a parked one, or new jobs could starve those. A slot holder may, because
+        -- its slot does not count as free, so that job may never be unparked.
+        and ((-j.lane_id, _group_position(j), j.id)
+            > (-parked.lane_id, parked.group_position, parked.id)
+          and j.turn <> _turn_holds_slot()) is not true
+      order by j.lane_id desc, _group_position(j), j.id
+      limit t.n
+    ) chosen
+    order by t.idx, chosen.lane_id desc, chosen.group_position, chosen.id);
+end
+$$;
+
+comment on function _next_in_tenants is 'Private: returns the ctids of the jobs that may run next in groups with several slots. Those of one group are ordered by priority, and then by position.';
 
 -- _next_within_limits: returns the ctids of the jobs that may run next in the given groups, under
 -- the pause, rate and number of slots of each.
@@ -48057,54 +48472,6 @@ end
 $$;
 
 comment on function _next_within_limits is 'Private: returns the ctids of the jobs that may run next in the given groups, under the pause, rate and number of slots of each.';
-
--- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
---
--- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
---         job takes the sort position of its highest-ranked job, and so on.
-create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if one_per_group then
-    return array(
-      select x.ctid
-      from job x
-      where x.ctid = any (candidates || array(
-        select y.ctid from job y where y.id = any (free) and y.group_key is null))
-      order by x.lane_id desc, x.run_at, x.id);
-  end if;
-  return array(
-    with candidate as (
-      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
-      from job x where x.id = any (free) and x.group_key is null
-      union all
-      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
-      from unnest(candidates) with ordinality u (ctid, idx)
-      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
-    ), ranked as (
-      select c.*,
-        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
-          as turn,
-        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
-      from candidate c
-    )
-    select r.ctid
-    from ranked r
-    join ranked s on s.rank = r.turn and s.key = r.key
-    order by s.lane_id desc, s.run_at, s.id
-  );
-end
-$$;
-
-comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
 -- _scan_by_run_time: scans a queue in claim order until it has enough candidates for n jobs.
 --
@@ -48290,12 +48657,14 @@ declare
   groups text[];
   locked text[] := array[]::text[];
   within record;
+  taken tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail,
+      min(l.id) over () as lowest
     from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
@@ -48348,12 +48717,21 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[1:wanted];
+        taken := within.candidates;
         states := states || within.states;
       else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+        taken := _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
+      -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
+      if lane.id > lane.lowest and (limited or target.group_limit > 1) then
+        taken := array(
+          select u.ctid
+          from unnest(taken) u (ctid)
+          cross join lateral (
+            select x.lane_id, x.group_key from job x where x.ctid = u.ctid offset 0) j
+          where j.lane_id >= lane.id or not (select * from _is_tenant(target.id, j.group_key)));
+      end if;
+      candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       reached_target := cardinality(candidates) >= n
@@ -48394,60 +48772,6 @@ end
 $$;
 
 comment on function _trim_to_bytes is 'Private: returns the jobs up to the one at which their size exceeds max_bytes.';
-
--- _try_lock_in_order: locks the first n claimable candidates and returns their ctids. It omits the
--- jobs that follow one of their group that it cannot lock.
---
--- Locks:  as _try_lock_ready. The caller holds the group locks.
--- Notes:  `grouped` includes the candidates that have a group. If one of them has changed since it
---         was selected, its group is unknown, and all later ones are omitted.
-create or replace function _try_lock_in_order(
-  candidates tid[],
-  grouped tid[],
-  n integer,
-  clock timestamptz
-)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  locked tid[] := _try_lock_ready(candidates, n, clock);
-  candidate record;
-  blocked text[] := array[]::text[];
-  all_blocked boolean := false;
-begin
-  if locked = candidates[1:cardinality(locked)] then
-    return locked;
-  end if;
-  locked := '{}';
-  for candidate in
-    select u.ctid, j.group_key, j.id is null as has_changed
-    from unnest(candidates) u (ctid)
-    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
-  loop
-    if candidate.has_changed then
-      all_blocked := all_blocked or candidate.ctid = any (grouped);
-    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
-    then
-      continue;
-    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
-      blocked := blocked || candidate.group_key;
-    else
-      locked := locked || candidate.ctid;
-      exit when cardinality(locked) = n;
-    end if;
-  end loop;
-  return locked;
-end
-$$;
-
-comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
 
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
@@ -50118,6 +50442,7 @@ declare
   run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
   refused_id bigint;
+  is_sequence boolean := false;
   taken integer;
   too_few_jobs boolean;
   parking_moved_jobs boolean;
@@ -50149,6 +50474,13 @@ begin
       refused_id := chosen.refused_id;
     end if;
 
+    if together then
+      is_sequence := exists (
+        select from job j
+        where j.ctid = chosen.candidates[1]
+          and j.group_key is not null and not (select * from _is_tenant(target.id, j.group_key)));
+    end if;
+
     -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
     return query
@@ -50156,7 +50488,7 @@ begin
       update job j
       set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
+        -- The job of a sequence keeps its slot through retries and releases.
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
@@ -50210,10 +50542,12 @@ begin
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
         array(select a.id from claimed a), _lease_in_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group and
+    -- priority, which can have a later run_at from an unpark or a retry. The batch of a sequence is
+    -- in order whatever the priorities.
     window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      partition by c.group_key collate "C",
+        case when c.group_key is null then c.id when not is_sequence then c.lane_id end
       order by c.group_position, c.id)
     order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
       c.group_position, c.id;
@@ -50436,7 +50770,7 @@ comment on function _lost_race is 'Private: finds out cheaply whether another se
 -- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
 -- worker may not hold, and returns whether another claim may find a job.
 --
--- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
+-- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes and _free_tenant_slots.
 -- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
 --         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
@@ -50506,6 +50840,7 @@ begin
       resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
+      perform _free_tenant_slots(ids[1:in_front]);
       perform _record_progress(queue_id);
     end if;
   end if;
@@ -51337,6 +51672,48 @@ exception when lock_not_available or deadlock_detected then
 end
 $$;
 
+create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if one_per_group then
+    return array(
+      select x.ctid
+      from job x
+      where x.ctid = any (candidates || array(
+        select y.ctid from job y where y.id = any (free) and y.group_key is null))
+      order by x.lane_id desc, x.run_at, x.id);
+  end if;
+  return array(
+    with candidate as (
+      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
+      from job x where x.id = any (free) and x.group_key is null
+      union all
+      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
+      from unnest(candidates) with ordinality u (ctid, idx)
+      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
+    ), ranked as (
+      select c.*,
+        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
+          as turn,
+        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
+      from candidate c
+    )
+    select r.ctid
+    from ranked r
+    join ranked s on s.rank = r.turn and s.key = r.key
+    order by s.lane_id desc, s.run_at, s.id
+  );
+end
+$$;
+
 create or replace function _call_enqueue(
   queue text,
   r job_request,
@@ -51438,6 +51815,52 @@ as $$
 begin
   return exists (select from link l where l.job_id = job_id and l.child offset 0)
     and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
+end
+$$;
+
+create or replace function _try_lock_in_order(
+  candidates tid[],
+  grouped tid[],
+  n integer,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked tid[] := _try_lock_ready(candidates, n, clock);
+  candidate record;
+  blocked text[] := array[]::text[];
+  all_blocked boolean := false;
+begin
+  if locked = candidates[1:cardinality(locked)] then
+    return locked;
+  end if;
+  locked := '{}';
+  for candidate in
+    select u.ctid, j.group_key, j.id is null as has_changed
+    from unnest(candidates) u (ctid)
+    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
+  loop
+    if candidate.has_changed then
+      all_blocked := all_blocked or candidate.ctid = any (grouped);
+    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
+    then
+      continue;
+    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
+      blocked := blocked || candidate.group_key;
+    else
+      locked := locked || candidate.ctid;
+      exit when cardinality(locked) = n;
+    end if;
+  end loop;
+  return locked;
 end
 $$;
 
@@ -52053,6 +52476,8 @@ comment on function _matching_jobs is 'Private: returns the jobs after an id tha
 
 comment on function _drop_legacy_tables is 'Private: drops the children of done_job_legacy, after _move_legacy_history.';
 
+comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
 comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 
 comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
@@ -52064,6 +52489,8 @@ comment on function _spread_clock is 'Private: returns the time from which each 
 comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
 
 comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
 
 comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
 

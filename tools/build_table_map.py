@@ -27,7 +27,7 @@ FEATURES = {
     "History": "done_job done_job_expiring done_job_permanent",
     "Dedup keys and external ids": "dedup replacement job_external_id",
     "Groups and limits": """throttle group_setting group_throttle group_cursor group_sweep
-        postponed_job passed_over named_limit limit_pause limit_usage""",
+        postponed_job parked_rank passed_over named_limit limit_pause limit_usage""",
     "Trees and dependencies": "link",
     "Steps, waits and signals": "job_step job_wait step_failure",
     "Schedules": "schedule schedule_option schedule_owner schedule_declaration pruned_pause"

@@ -814,6 +814,22 @@ create table postponed_job (
 
 create index postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
+create table parked_rank (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  lane_id bigint not null,
+  group_position timestamptz not null,
+  job_id bigint not null,
+  sweep_at timestamptz not null
+);
+
+create index parked_rank_order on parked_rank (
+  queue_id, group_key, lane_id desc, group_position, job_id);
+
+create index parked_rank_sweep on parked_rank (sweep_at);
+
+alter table parked_rank replica identity full;
+
 create table queue_minute (
   minute timestamptz not null,
   queue_id bigint not null,

@@ -1246,6 +1246,145 @@ begin
 end
 $$;
 
+create or replace function _choose_batch(
+  target queue,
+  candidates tid[],
+  ungrouped bigint[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  leader constant tid[] := _try_lock_ready(candidates, 1, clock);
+  key constant text := (select j.group_key from job j where j.ctid = leader[1]);
+begin
+  if key is null then
+    return _merge_candidates(ungrouped, '{}');
+  end if;
+  return _lock_group_batch(target, key, tail, n);
+end
+$$;
+
+create or replace function _choose_candidates(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  write_limit bigint,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_in_turn(
+      target, case when together then 1 else n end, linked, limited, write_limit);
+    free := '{}';
+    candidates := front.candidates;
+    states := front.states;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_by_run_time(target, n, together, round, limited, write_limit);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain :=
+        _evaluate_dependencies(front.unevaluated[1:1000], write_limit) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_next_in_groups(target, front.groups, write_limit);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      candidates := _merge_candidates(free, candidates);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 3. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _merge_candidates(free, candidates);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
 comment on function _choose_candidates is 'Private: selects the jobs that one round of _lease_in_rounds should try to lease.';
 
 create or replace function _choose_within_limits(
@@ -1291,7 +1430,7 @@ begin
     chosen := _choose_candidates(
       target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
     if cardinality(chosen.free) > 0 then
-      chosen.candidates := _order_candidates(chosen.free, chosen.candidates, true);
+      chosen.candidates := _merge_candidates(chosen.free, chosen.candidates);
     end if;
     fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
 
@@ -1608,6 +1747,7 @@ declare
   stamp constant timestamptz := _register_job_lanes(ids);
   ended bigint[];
   woken_parents bigint[];
+  delayed bigint[];
 begin
   with updated as (
     update job j
@@ -1620,18 +1760,23 @@ begin
         select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
           j.retry_max_delay, j.retry_jitter, q)
         from queue q where q.version = j.settings)),
-      -- A job in a group keeps its position and its slot.
+      -- A job in a group keeps its position and its slot, except as below.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children
+    returning j.id, j.children, j.group_key is not null and j.run_at > _now() as is_delayed
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0)
-  into ended, woken_parents
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.is_delayed)
+  into ended, woken_parents, delayed
   from updated u;
+
+  -- A tenant has no order to protect, so its other jobs run during the delay.
+  if delayed is not null then
+    perform _free_tenant_slots(delayed);
+  end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed
@@ -2055,6 +2200,10 @@ as $$
       '(key)'),
     ('operator_action_age', 'operator_action', 'plain',
       '(began_at)'),
+    ('parked_rank_order', 'parked_rank', 'plain',
+      '(queue_id, group_key, lane_id desc, group_position, job_id)'),
+    ('parked_rank_sweep', 'parked_rank', 'plain',
+      '(sweep_at)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
     ('passed_producer_pkey', 'passed_producer', 'primary',
@@ -2394,16 +2543,16 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select h.id, h.lease_until is not null as leased, h.started, h.group_position
+      select h.id, h.lease_until is not null as leased, h.started, h.lane_id, h.group_position
       from _holders_in_group(target.id, subject.group_key, tail) h
-      where h.lease_until is not null or h.run_at > clock or not h.unevaluated
-        or not exists (
+      where (limits.slots = 1 or h.run_at <= clock)
+        and (h.lease_until is not null or h.run_at > clock or not h.unevaluated or not exists (
           select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
-          offset 0)
+          offset 0))
       union all
       -- The first jobs in each other state.
       select first.id, false, first.started and state.turn <> _turn_parked_group(),
-        first.group_position
+        first.lane_id, first.group_position
       from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
         select w.*
@@ -2421,8 +2570,20 @@ begin
             offset 0))
         limit limits.slots
       ) first
+      union
+      -- A tenant's later jobs can be first by their priority.
+      select p.id, false, false, p.lane_id, p.group_position
+      from _first_parked(target.id, subject.group_key, limits.slots, clock) p
+      where limits.slots > 1
+      union
+      select subject.id, false, false, subject.lane_id, _group_position(subject)
+      where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.group_position, candidate.id
+    group by candidate.id, candidate.leased, candidate.lane_id, candidate.group_position
+    order by candidate.leased desc,
+      case when limits.slots = 1 then bool_or(candidate.started)::integer else candidate.lane_id end
+        desc,
+      candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.
@@ -2971,6 +3132,42 @@ begin
 end
 $$;
 
+create or replace function _first_parked(queue_id bigint, key text, n bigint, clock timestamptz)
+returns table (id bigint, lane_id bigint, group_position timestamptz)
+language sql
+stable
+as $$
+  (
+    select w.id, w.lane_id, w.group_position
+    from _waiting_in_group(queue_id, key, _turn_parked_group(), null, 'infinity') w
+    where w.expires_at is null or w.expires_at > clock
+    limit n
+  )
+  union
+  (
+    select r.job_id, r.lane_id, r.group_position
+    from (
+      select * from parked_rank p
+      where p.queue_id = _first_parked.queue_id and p.group_key = key
+      order by p.lane_id desc, p.group_position, p.job_id
+      limit n + 100
+    ) r
+    cross join lateral (
+      select j.turn, j.lane_id, j.resume_at, j.expires_at, j.group_key
+      from job j where j.id = r.job_id
+      offset 0
+    ) j
+    where (j.turn, j.lane_id, j.resume_at, j.group_key)
+        = (_turn_parked_group(), r.lane_id, r.group_position, r.group_key)
+      and (j.expires_at is null or j.expires_at > clock)
+    limit n
+  )
+  order by lane_id desc, group_position, id
+  limit n
+$$;
+
+comment on function _first_parked is 'Private: returns the n parked jobs of a tenant that should start first, in that order.';
+
 create or replace function _forget_counted_starts(job_id bigint, of_group boolean)
 returns void
 language plpgsql
@@ -3032,31 +3229,78 @@ begin
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock));
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock)) h
+    where limits.slots = 1 or h.run_at <= clock;
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
+  -- A job that follows a parked one takes no slot, because it cannot start first. That happens when
+  -- _hold_group parks a retried job after it has postponed a later one, or a tenant an urgent job.
   with first_unparked as (
-    select w.group_position, w.id
+    select case when limits.slots > 1 then -w.lane_id else 0 end as rank, w.group_position, w.id
     from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
     where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select w.group_position, w.id
-    from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
-    where w.expires_at is null or w.expires_at > clock
-    limit 1
+    (
+      select 0, w.group_position, w.id
+      from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+      where limits.slots = 1 and (w.expires_at is null or w.expires_at > clock)
+      limit 1
+    )
+    union all
+    select -p.lane_id, p.group_position, p.id
+    from _first_parked(target.id, group_key, 1, clock) p
+    where limits.slots > 1
   )
   select count(*) into unparked
   from first_unparked u
-  -- A job that follows a parked one takes no slot, because it cannot start first. That happens
-  -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.group_position, u.id) > (select * from first_parked f)) is not true;
+  where ((u.rank, u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;
 end
 $$;
+
+create or replace function _free_tenant_slots(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  holders constant bigint[] := array(
+    select j.id from job j
+    where j.id = any (ids)
+      and case when j.turn = _turn_holds_slot() and j.lease_until is null
+        and j.group_key is not null
+        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end
+    for no key update skip locked);
+  items loose_end[];
+begin
+  if holders = '{}' then
+    return;
+  end if;
+  with freed as (
+    update job j
+    set turn = case when j.run_at > clock then _turn_queued() else _turn_unparked() end,
+      resume_at = case when j.run_at <= clock then _group_position(j) end
+    where j.id = any (holders)
+    returning j.run_at, _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+  )
+  select array_agg(f.item) into items from freed f where f.run_at > clock and (f.item).awaited;
+  if items is not null then
+    perform _unpark_group_jobs(items);
+  end if;
+end
+$$;
+
+comment on function _free_tenant_slots is 'Private: takes the slot from those of the jobs that hold one of a tenant between two attempts. A job that is due keeps its position. Any other joins the tenant again when it is due.';
 
 create or replace function _function_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -3205,7 +3449,7 @@ declare
 begin
   if target.group_limit < unlimited() and exists (
       select from _holders_in_group(target.id, key, tail) h
-      where h.lease_until is not null or h.run_at > clock
+      where h.lease_until is not null or h.run_at > clock and target.group_limit = 1
       offset target.group_limit - 1)
     or exists (
       select from dead_job d
@@ -3219,7 +3463,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';
@@ -3314,12 +3558,12 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- The group is full if at least as many holders as it has slots are running or not yet due.
-    -- The offset finds a row only then.
+    -- The group is full if at least as many holders as it has slots are running, or in a sequence
+    -- not yet due. The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
-        where h.lease_until is not null or h.run_at > clock
+        where h.lease_until is not null or h.run_at > clock and own.slots = 1
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s
@@ -3528,6 +3772,7 @@ declare
   limits record;
   holders bigint[];
   postponed bigint[] := '{}'::bigint[];
+  first record;
   waiting bigint;
   had_parked boolean;
   parked boolean;
@@ -3545,8 +3790,6 @@ begin
     return false;
   end if;
 
-  -- The holders of several limited slots are parked together, because one that remained would start
-  -- before the earlier ones.
   holders := array(
     select j.id from job j
     where _queue_of(j.lane_id) = target.id
@@ -3554,7 +3797,7 @@ begin
       and j.turn = _turn_holds_slot()
       and j.run_at between tail and clock
       and j.lease_until is null
-    limit case when limits.slots in (1, unlimited()) then n else 10000 end
+    limit n
     for update skip locked);
   if limits.slots = 1 then
     postponed := holders;
@@ -3564,16 +3807,26 @@ begin
   parked := _park_group_jobs(target, key, holders, n, tail, clock);
 
   if (parked or had_parked) and postponed = '{}' then
+    -- Claims meet the group in the lane of its postponed job, so that must be a tenant's first.
+    select p.id, p.lane_id into first
+    from _first_parked(target.id, key, 1, clock) p where limits.slots > 1;
     select j.id into waiting
     from postponed_job p
     cross join lateral (
       select x.id from job x
       where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+        and (x.lane_id < first.lane_id) is not true
       for no key update skip locked
     ) j
     where p.queue_id = target.id and p.group_key = key and p.run_at > clock
     limit 1;
     if waiting is null then
+      postponed := array(
+        select j.id from job j where j.id = first.id and j.turn + 0 = _turn_parked_group()
+        for update skip locked);
+    end if;
+    -- If that job is locked, the oldest one that is not takes its place, as in a sequence.
+    if waiting is null and postponed = '{}' then
       postponed := array(
         select j.id from job j
         where _queue_of(j.lane_id) = target.id
@@ -3583,7 +3836,7 @@ begin
         order by _group_position(j), j.id
         limit 1
         for update skip locked);
-    elsif not had_parked then
+    elsif waiting is not null and not had_parked then
       -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
       update job j set awaited = true where j.id = waiting;
     end if;
@@ -3703,6 +3956,67 @@ end
 $$;
 
 comment on function _import_limits is 'Private: creates the missing named limits of an import, with their pauses and starts.';
+
+create or replace function _import_live_jobs(existing bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  queue_ids constant jsonb := (
+    select jsonb_object_agg(i.old_id, (select q.id from queue q where q.version = i.new_id))
+    from import_id i
+    where i.kind = 'settings');
+  earliest jsonb;
+  used record;
+  parked bigint[];
+  released bigint := 0::bigint;
+begin
+  perform pg_advisory_xact_lock_shared(_import_lock_key(e.id)) from unnest(existing) e (id);
+  for used in
+    select _lane_id((queue_ids -> r.settings)::bigint, r.priority) as id,
+      count(r.group_key) > 0 as ordered, bool_or(r.linked) is true as linked,
+      count(*) filter (where not _expired_at_export(r.lease_until, r.enqueued_at)) as leases
+    from import_line l, jsonb_to_record(l.fields) r (
+      settings text, priority integer, group_key text, linked boolean, lease_until timestamptz,
+      enqueued_at timestamptz)
+    where l.type = 'job'
+    group by 1
+  loop
+    perform _register_producer(used.id);
+    perform _add_lane(used.id, used.ordered, used.linked);
+    released := released + used.leases;
+  end loop;
+  select jsonb_object_agg(x.id, case when x.id = any (existing) then _now() else x.created_at end)
+  into earliest
+  from (
+    select q.id, min(q.created_at) as created_at
+    from queue q
+    where q.id = any (array(select i.new_id from import_id i where i.kind = 'queue'))
+    group by q.id
+  ) x;
+
+  with inserted as (
+    insert into job overriding system value
+    select j.*
+    from (
+      select l.fields, q.queue_id,
+        (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
+          as not_before
+      from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
+      where l.type = 'job'
+      window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
+        rows current row)
+    ) x
+    cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j
+    returning id, turn
+  )
+  select array_agg(i.id) into parked from inserted i where i.turn = _turn_parked_group();
+  perform _record_parked_ranks(parked);
+  return released;
+end
+$$;
 
 create or replace function _insert_new_batch(
   target queue,
@@ -3995,6 +4309,19 @@ as $$
   ) v (name, kind, capabilities, release, route)
 $$;
 
+create or replace function _is_tenant(queue_id bigint, key text)
+returns setof boolean
+language sql
+stable
+as $$
+  select 1 < coalesce(
+    (select s.group_limit from group_setting s
+      where s.queue_id = _is_tenant.queue_id and s.group_key = key),
+    (select q.group_limit from queue q where q.id = _is_tenant.queue_id and q.current))
+$$;
+
+comment on function _is_tenant is 'Private: returns one row, which is true if a group has several slots. Otherwise it is a sequence.';
+
 create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
 returns boolean
 language sql
@@ -4172,6 +4499,16 @@ begin
 end
 $$;
 
+create or replace function _job_writes()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass)
+  + pg_stat_get_xact_tuples_inserted('parked_rank'::regclass)
+  + _cost_of_ending() * pg_stat_get_xact_tuples_deleted('job'::regclass);
+
+comment on function _job_writes is 'Private: returns a counter that increases with each job that this transaction updates or deletes, and with each hint that it writes for one.';
+
 create or replace function _kept_by_replacement(
   replaced job,
   target queue,
@@ -4335,6 +4672,7 @@ declare
   run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
   refused_id bigint;
+  is_sequence boolean := false;
   taken integer;
   too_few_jobs boolean;
   parking_moved_jobs boolean;
@@ -4366,6 +4704,13 @@ begin
       refused_id := chosen.refused_id;
     end if;
 
+    if together then
+      is_sequence := exists (
+        select from job j
+        where j.ctid = chosen.candidates[1]
+          and j.group_key is not null and not (select * from _is_tenant(target.id, j.group_key)));
+    end if;
+
     -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
     return query
@@ -4373,7 +4718,7 @@ begin
       update job j
       set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
+        -- The job of a sequence keeps its slot through retries and releases.
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
@@ -4427,10 +4772,12 @@ begin
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
         array(select a.id from claimed a), _lease_in_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group and
+    -- priority, which can have a later run_at from an unpark or a retry. The batch of a sequence is
+    -- in order whatever the priorities.
     window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      partition by c.group_key collate "C",
+        case when c.group_key is null then c.id when not is_sequence then c.lane_id end
       order by c.group_position, c.id)
     order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
       c.group_position, c.id;
@@ -4761,6 +5108,51 @@ $$;
 
 comment on function _lock_for_move is 'Private: locks the schedules, the live and dead jobs and the named limits of queues, and returns the jobs.';
 
+create or replace function _lock_group_batch(
+  target queue,
+  group_key text,
+  tail timestamptz,
+  n integer
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  slots integer;
+  batch tid[];
+  locked tid[];
+begin
+  select l.slots, least(n, l.allowance) into slots, n
+  from _group_limits(target, group_key, _now()) l;
+  target.group_limit := slots;
+  if n = 0 then
+    return '{}'::tid[];
+  end if;
+  -- The jobs after the first may be parked.
+  perform _unpark_group_jobs(
+    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
+  batch := _next_in_groups(target, array[group_key], null, tail, _now(), least(n, 1000000));
+  if slots > 1 then
+    return _try_lock_ready(batch, n, _now());
+  end if;
+  batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
+  -- To preserve the order, end the batch at the first job that cannot be locked.
+  locked := _try_lock_ready(batch, n, _now());
+  return batch[1:coalesce((
+    select min(u.idx) - 1
+    from unnest(batch) with ordinality u (ctid, idx)
+    where u.ctid is distinct from locked[u.idx]), n)];
+end
+$$;
+
+comment on function _lock_group_batch is 'Private: locks up to n runnable jobs of a group and returns their ctids. Those of a sequence are consecutive.';
+
 create or replace function _lock_limit_usage(target queue)
 returns throttle
 language plpgsql
@@ -4978,6 +5370,28 @@ return 1000000000000000;
 
 comment on function _max_cost is 'Private: returns the highest cost of a job, and the highest amount of a named limit.';
 
+create or replace function _merge_candidates(free bigint[], candidates tid[])
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from job x
+    where x.ctid = any (candidates || array(
+      select y.ctid from job y where y.id = any (free) and y.group_key is null))
+    order by x.lane_id desc, x.run_at, x.id);
+end
+$$;
+
+comment on function _merge_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
 create or replace function _named_limit_lock_key(name text)
 returns bigint
 language sql
@@ -5077,31 +5491,26 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  next_jobs constant tid[] := array(
+  next_jobs tid[];
+begin
+  if target.group_limit > 1 then
+    return _next_in_tenants(target, groups, shares, tail, clock, run);
+  end if;
+  next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free, because
     -- that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
-          as free
+        count(*) filter (where not holder.unleased) = 0 as is_free
       from (
-        (
-          select h.ctid, h.lease_until is null as unleased, 1 as slots
-          from _holders_in_group(target.id, g.key, tail) h
-          -- A group with unlimited slots needs no count, and can have many holders. Read only
-          -- those without a lease that have been due longest.
-          where h.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (h.lease_until is null or target.group_limit < unlimited())
-          order by h.run_at
-          limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
-        )
+        select h.ctid, h.lease_until is null as unleased
+        from _holders_in_group(target.id, g.key, tail) h
         union all
-        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- A dead job that blocks the group takes the slot. The subquery runs once, and saves the
         -- lookup for each group if no group of the queue is blocked.
-        select null, false as unleased, target.group_limit as slots
+        select null, false as unleased
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
@@ -5119,7 +5528,7 @@ declare
           ) as stopped
         from (
           (
-            -- Holders between attempts. One that is not ready keeps only its own slot.
+            -- Holders between attempts. One that is not ready keeps the slot.
             select j.ctid, j.id, _has_started(j.token) as started,
               _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
@@ -5139,8 +5548,7 @@ declare
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            -- Read 10 more than the share, because those expired jobs are read but not returned.
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -5153,7 +5561,7 @@ declare
             from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
             where least(w.group_position, w.run_at) <= clock
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -5161,23 +5569,125 @@ declare
             select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
             from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
             where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
         ) candidate
-        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
-        -- jobs may wait for them. A batch needs only one free slot.
+        -- 3. Give the slot to the first candidate, or to a batch. Started jobs come first, because
+        -- other jobs may wait for them.
         order by candidate.started desc, candidate.group_position, candidate.id
-        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+        limit case when slots.is_free then coalesce(run, 1) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
       -- jobs that are not ready, so that the caller can end it there.
       where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
     ) chosen);
-begin
   return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;
+
+comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups. The statement here is for sequences.';
+
+create or replace function _next_in_tenants(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_urgent constant integer := 1000;
+begin
+  return array(
+    -- 1. Decide how many jobs each tenant can start. A batch needs only one free slot.
+    with tenant as materialized (
+      select g.key, g.idx, coalesce(run, least(g.share, slots.free)) as n, oldest.*
+      from unnest(groups, shares) with ordinality g (key, share, idx)
+      cross join lateral (
+        -- A group with unlimited slots needs no count, and can have many holders.
+        select target.group_limit - count(*) as free
+        from _holders_in_group(target.id, g.key, tail) h
+        where target.group_limit < unlimited() and h.lease_until is not null
+      ) slots
+      -- 2. Read its oldest jobs in each state.
+      cross join lateral (
+        select array_agg(o.ctid) as ctids, min(o.lane_id) as lowest_lane
+        from (
+          (
+            select h.ctid, h.lane_id
+            from _holders_in_group(target.id, g.key, tail) h
+            where h.run_at <= clock and h.lease_until is null
+            order by h.run_at
+            limit coalesce(run, least(g.share, slots.free)) + _holder_lookahead()
+          )
+          union all
+          select w.ctid, w.lane_id
+          from (values (_turn_queued()), (_turn_unparked())) state (turn)
+          cross join lateral (
+            select x.ctid, x.lane_id
+            from (
+              select * from _waiting_in_group(target.id, g.key, state.turn, tail, clock) y
+              where y.run_at <= clock and (y.expires_at is null or y.expires_at > clock)
+              -- _evaluate_next_in_groups may have left some of the first jobs unevaluated.
+              limit coalesce(run, least(g.share, slots.free)) + 10
+            ) x
+            where not x.unevaluated
+            limit coalesce(run, least(g.share, slots.free))
+          ) w
+        ) o
+        where slots.free > 0
+      ) oldest
+      -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+      -- lookup for each group if no group of the queue is blocked.
+      where slots.free > 0 and not exists (
+        select from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+        offset 0)
+    ), urgent as materialized (
+      -- 3. The tenants share one scan of the higher lanes, which goes only as far as they need.
+      select j.ctid, j.group_key
+      from _lane_heads(target.id, clock) l
+      cross join lateral (
+        select * from _due_in_lane(l.id, l.head, l.head_id, clock) x where x.ready limit max_urgent
+      ) j
+      where l.id > (select min(t.lowest_lane) from tenant t)
+      limit max_urgent
+    )
+    -- 4. Choose the first of these jobs.
+    select chosen.ctid
+    from tenant t
+    left join lateral _first_parked(target.id, t.key, 1, clock) parked on true
+    cross join lateral (
+      select j.ctid, j.lane_id, _group_position(j) as group_position, j.id
+      from job j
+      where j.ctid = any (
+          t.ctids || array(select u.ctid from urgent u where u.group_key = t.key limit t.n))
+        and not _needs_evaluation(j.linked, j.children)
+        and (j.expires_at is null or j.expires_at > clock)
+        -- No job passes a parked one, or new jobs could starve those. A slot holder may, because
+        -- its slot does not count as free, so that job may never be unparked.
+        and ((-j.lane_id, _group_position(j), j.id)
+            > (-parked.lane_id, parked.group_position, parked.id)
+          and j.turn <> _turn_holds_slot()) is not true
+      order by j.lane_id desc, _group_position(j), j.id
+      limit t.n
+    ) chosen
+    order by t.idx, chosen.lane_id desc, chosen.group_position, chosen.id);
+end
+$$;
+
+comment on function _next_in_tenants is 'Private: returns the ctids of the jobs that may run next in groups with several slots. Those of one group are ordered by priority, and then by position.';
 
 create or replace function _next_side_row_check(
   job_id bigint,
@@ -5263,8 +5773,10 @@ begin
     '_exported_schedules(bigint[])',
     '_fail_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
     '_fatal_crash_error(bigint)',
+    '_first_parked(bigint,text,bigint,timestamp with time zone)',
     '_follow_up_queues(bigint[],timestamp with time zone)',
     '_forget_counted_starts(bigint,boolean)',
+    '_free_tenant_slots(bigint[])',
     '_group_cursors(bigint)',
     '_group_may_start(queue,text,timestamp with time zone,bigint)',
     '_group_position(job)',
@@ -5293,6 +5805,7 @@ begin
     '_is_paused_by_import(schedule)',
     '_is_predecessor_link(boolean,jsonb)',
     '_is_refunded(bigint,bigint)',
+    '_is_tenant(bigint,text)',
     '_is_valid_place(limit_place,timestamp with time zone)',
     '_is_worker_label(text)',
     '_job_backoff(integer,text,double precision,interval,interval,numrange,queue)',
@@ -5326,11 +5839,13 @@ begin
     '_max_refunded_stops()',
     '_mean_failed_seconds(task_minute)',
     '_member_jobs(bigint[])',
+    '_merge_candidates(bigint[],tid[])',
     '_missing_schedules(timestamp with time zone)',
     '_move_legacy_history()',
     '_move_recovery_cursor(bigint,timestamp with time zone,bigint)',
     '_named_limit_lock_key(text)',
     '_new_write_limit()',
+    '_next_in_tenants(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)',
     '_next_side_row_check(bigint,timestamp with time zone,timestamp with time zone)',
     '_notify_findings()',
     '_notify_waiters()',
@@ -5350,6 +5865,7 @@ begin
     '_predecessor_mark()',
     '_predecessor_of(bigint,bigint,text)',
     '_preview_dependents(bigint[])',
+    '_prune_parked_ranks(bigint,text,bigint)',
     '_put_list_in_force(schedule_declaration,text[],boolean,boolean,timestamp with time zone)',
     '_queue_limits(bigint)',
     '_queues_of_limits(text[])',
@@ -5362,6 +5878,7 @@ begin
     '_recent_starts(timestamp with time zone[],bigint[],interval,timestamp with time zone)',
     '_record_declarer(schedule_report,timestamp with time zone)',
     '_record_discarded_jobs(bigint[])',
+    '_record_parked_ranks(bigint[])',
     '_recover_leases(bigint[],bigint[],text[],bigint[])',
     '_recovery_cursor_id(bigint)',
     '_relation_classes()',
@@ -5450,6 +5967,7 @@ begin
     'named_limit',
     'named_limits',
     'operator_action',
+    'parked_rank',
     'schedule_report',
     'stopped_attempt']);
 end
@@ -5476,6 +5994,149 @@ $$;
 
 comment on function _own_place is 'Private: returns the place of a queue in the lines of its named limits, or null.';
 
+create or replace function _park_blocked_groups(
+  target queue,
+  n integer,
+  write_limit bigint,
+  in_sweep boolean default false
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  min_per_group constant integer := 100;
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- The groups share the writes, so that the front of the lane is cleared first. A smaller share
+  -- would spend most of the time on the steps that precede the parking.
+  n := least(n, greatest(_writes_until(write_limit) / cardinality(keys), min_per_group))::integer;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    -- The flags of step 3 alone must not end the pass, or each claim would stop at the same group.
+    exit when changed and _writes_until(write_limit) = 0;
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    -- Only running jobs keep a tenant full. Its other holders were released without a delay, or
+    -- date from a time when the group had one slot.
+    if slots > 1 and cardinality(holders) >= slots then
+      perform _free_tenant_slots(holders);
+      holders := _slot_holders(target.id, backlog_key, clock);
+    end if;
+    excess := '{}';
+    if slots = 1 and cardinality(holders) > 1 and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+          and not (in_sweep and x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not (large or in_sweep) and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      -- The holder may have gained a child in this group since its wait began.
+      perform _yield_slot_to_children(h) from unnest(holders) h where slots = 1;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
 create or replace function _park_group_jobs(
   target queue,
   key text,
@@ -5493,44 +6154,54 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  highest bigint;
+  ids bigint[];
 begin
   -- test point: park group jobs
-  update job j
-  set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
-  where j.id = any (array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_queued()
-        and _group_position(x) >= tail
-        and _group_position(x) <= clock
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_unparked()
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where x.id = any (excess)
-        and x.turn = _turn_holds_slot()
-        and x.run_at <= clock
-        and x.lease_until is null
-      for update skip locked
-    ));
-  return found;
+  with parked as (
+    update job j
+    set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
+    where j.id = any (array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_queued()
+          and _group_position(x) >= tail
+          and _group_position(x) <= clock
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_unparked()
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where x.id = any (excess)
+          and x.turn = _turn_holds_slot()
+          and x.run_at <= clock
+          and x.lease_until is null
+        for update skip locked
+      ))
+    returning j.id, j.lane_id
+  )
+  select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
+  -- This test spares a queue with one priority the search for its jobs.
+  perform _record_parked_ranks(ids)
+  where exists (select from lane l where l.id >= _first_lane(target.id) and l.id < highest);
+  return ids is not null;
 end
 $$;
 
@@ -5658,12 +6329,53 @@ begin
       resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
+      perform _free_tenant_slots(ids[1:in_front]);
       perform _record_progress(queue_id);
     end if;
   end if;
   return in_front is not null;
 end
 $$;
+
+create or replace function _prune_parked_ranks(queue_id bigint, key text, n bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  hint record;
+  outdated tid[];
+begin
+  for hint in
+    select p.ctid, exists (
+        select from job j
+        where j.id = p.job_id
+          -- As a row, these columns cannot make the planner choose the index job_line.
+          and row(j.turn, j.lane_id, j.resume_at, j.group_key) is not distinct from
+            row(_turn_parked_group(), p.lane_id, p.group_position, p.group_key)
+        offset 0) as applies
+    from parked_rank p
+    where p.queue_id = _prune_parked_ranks.queue_id and p.group_key = key
+    order by p.lane_id desc, p.group_position, p.job_id
+    limit n
+  loop
+    exit when hint.applies;
+    outdated := outdated || hint.ctid;
+  end loop;
+  if outdated is not null then
+    delete from parked_rank p
+    where p.ctid = any (array(
+      select x.ctid from parked_rank x where x.ctid = any (outdated) for update skip locked));
+  end if;
+end
+$$;
+
+comment on function _prune_parked_ranks is 'Private: deletes up to n of a tenant''s first hints, until one still applies.';
 
 create or replace function _queue_limits(queue_id bigint)
 returns setof text[]
@@ -5855,6 +6567,40 @@ begin
   end if;
 end
 $$;
+
+create or replace function _record_parked_ranks(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into parked_rank (queue_id, group_key, lane_id, group_position, job_id, sweep_at)
+  select g.queue_id, g.group_key, u.lane_id, u.position, u.id, _now() + interval '1 hour'
+  from (
+    select _queue_of(j.lane_id) as queue_id, j.group_key, array_agg(j.id) as ids,
+      array_agg(j.lane_id) as lanes, array_agg(j.resume_at) as positions
+    from (
+      select x.id, x.lane_id, x.group_key, x.turn, x.resume_at from job x where x.id = any (job_ids)
+      offset 0
+    ) j
+    where j.turn = _turn_parked_group()
+    group by 1, 2
+  ) g
+  cross join lateral (
+    select min(l.id) from lane l
+    where l.id between _first_lane(g.queue_id) and _last_lane(g.queue_id)
+  ) lowest (id)
+  cross join lateral unnest(g.ids, g.lanes, g.positions) u (id, lane_id, position)
+  where (select * from _is_tenant(g.queue_id, g.group_key)) and u.lane_id > lowest.id;
+end
+$$;
+
+comment on function _record_parked_ranks is 'Private: writes the hints for those of the jobs that are parked in a tenant, above the lowest lane of their queue.';
 
 create or replace function _record_stopped_attempts(job_ids bigint[])
 returns void
@@ -6227,7 +6973,7 @@ as $$
         'dead_scan', 'failure_hook', 'follow_up', 'crash_count', 'throttle', 'replacement',
         'attempt_start', 'custom_lease', 'group_throttle', 'passed_producer', 'postponed_job',
         'job_step', 'job_wait', 'step_failure', 'stopping_lease', 'stopped_attempt', 'retry_state',
-        'discarded_job', 'imported_job', 'limit_usage']),
+        'discarded_job', 'imported_job', 'limit_usage', 'parked_rank']),
       ('jobs', false, array[
         'lost_ids', 'mark', 'mark_seq_seq', 'throttle_seq_seq', 'replacement_seq_seq']),
       ('logged', true, array[
@@ -6329,6 +7075,32 @@ begin
   return array(
     select r.job_id from release_many(ids, tokens, delays) r
     where r.outcome in ('released', 'cancelled'));
+end
+$$;
+
+create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
+begin
+  if release(job_id, token, delay) not in ('released', 'cancelled') then
+    return 'lost';
+  end if;
+  update job j
+  set children = null, turn = coalesce(j.turn, _turn_queued())
+  where j.id = _release_to_wait.job_id and j.children = 0
+    and exists (select from link l where l.job_id = j.id and l.child offset 0);
+  perform _yield_slot_to_children(job_id);
+  return 'waiting';
 end
 $$;
 
@@ -6853,12 +7625,14 @@ declare
   groups text[];
   locked text[] := array[]::text[];
   within record;
+  taken tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail,
+      min(l.id) over () as lowest
     from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
@@ -6911,12 +7685,21 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[1:wanted];
+        taken := within.candidates;
         states := states || within.states;
       else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+        taken := _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
+      -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
+      if lane.id > lane.lowest and (limited or target.group_limit > 1) then
+        taken := array(
+          select u.ctid
+          from unnest(taken) u (ctid)
+          cross join lateral (
+            select x.lane_id, x.group_key from job x where x.ctid = u.ctid offset 0) j
+          where j.lane_id >= lane.id or not (select * from _is_tenant(target.id, j.group_key)));
+      end if;
+      candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       reached_target := cardinality(candidates) >= n
@@ -7064,6 +7847,7 @@ begin
       and p.run_at > stamp
       and p.job_id = subject.id;
     perform _unpark_group_jobs(items);
+    perform _free_tenant_slots(array[subject.id]) where due > stamp;
   end if;
   if subject.run_at < 'infinity' then
     perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
@@ -7552,6 +8336,7 @@ begin
     _sweep_side_table('retry_state', n),
     -- These options apply only to a job that is dead or can still die.
     _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
+    _sweep_side_table('parked_rank', n, '6 hours', until_ack => true),
     _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
     _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end
@@ -7763,47 +8548,66 @@ declare
   keys text[];
   ended bigint[];
   slots bigint[];
+  tenants boolean[];
   ids bigint[];
   stamp timestamptz;
 begin
   -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
   -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key), array_agg(g.ended),
-    array_agg(case
-      -- With one slot, the count of free slots cannot exceed the number of items.
-      when q.group_limit = 1 and not exists (
-        select from group_setting s
-        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
-        offset 0)
-      then g.ended
-      else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, ended, slots
+    -- With one slot, the count of free slots cannot exceed the number of items.
+    array_agg(case when q.is_tenant then greatest(g.ended, _free_slots(q.settings, g.group_key))
+      else g.ended end),
+    array_agg(q.is_tenant)
+  into queue_ids, keys, ended, slots, tenants
   from (
     select e.queue_id, e.group_key, count(*) as ended
     from unnest(items) e
     where e.awaited and e.group_key is not null
     group by e.queue_id, e.group_key
   ) g
-  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+  cross join lateral (
+    select v as settings, 1 < coalesce((
+      select s.group_limit from group_setting s
+      where s.queue_id = g.queue_id and s.group_key = g.group_key), v.group_limit) as is_tenant
+    from queue v where v.id = g.queue_id and v.current
+    offset 0
+  ) q;
 
   -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs. The groups
   -- have equal shares of the limit, so that each of them can continue.
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, ended, slots) g (queue_id, group_key, ended, slots)
+    from unnest(queue_ids, keys, slots, tenants) g (queue_id, group_key, slots, is_tenant)
     cross join lateral (
       select j.id
       from job j
-      where _queue_of(j.lane_id) = g.queue_id
+      where not g.is_tenant
+        and _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
         -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by _group_position(j), j.id
-      limit least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+      limit g.slots
       for no key update skip locked
     ) x
   );
+  if true = any (tenants) then
+    ids := ids || array(
+      select x.id
+      from unnest(queue_ids, keys, ended, slots, tenants) g (queue_id, key, ended, slots, is_tenant)
+      cross join lateral (
+        select least(g.slots, greatest(g.ended, (max_unparked - 1) / cardinality(keys) + 1))
+        where g.is_tenant
+      ) share (n)
+      cross join lateral _first_parked(g.queue_id, g.key, share.n, clock) p
+      cross join lateral (
+        -- Adding 0 keeps the planner from using job_line.
+        select j.id from job j where j.id = p.id and j.turn + 0 = _turn_parked_group()
+        for no key update skip locked
+      ) x);
+  end if;
 
   -- 3. If a group got too few jobs although others remain parked, those were locked or beyond its
   -- share. Record the group, so that _retry_unparks tries again.
@@ -7838,6 +8642,12 @@ begin
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
+    if true = any (tenants) then
+      -- The additional rows are the hints of jobs that were cancelled or changed.
+      perform _prune_parked_ranks(g.queue_id, g.key, cardinality(ids) + 1000 / cardinality(keys))
+      from unnest(queue_ids, keys, tenants) g (queue_id, key, is_tenant)
+      where g.is_tenant;
+    end if;
   end if;
   return cardinality(ids)::bigint;
 end
@@ -9857,6 +10667,7 @@ begin
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
+      perform _record_parked_ranks(array[job_id]) where ordered;
       perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;
@@ -10328,6 +11139,9 @@ comment on table limit_usage is
 
 comment on table named_limit is 'Named limits. Written by create_limit, set_limit and drop_limit.';
 
+comment on table parked_rank is
+  'Hints for the order of the parked jobs of tenants. Written by _record_parked_ranks.';
+
 comment on type limit_place is 'The place of a queue in the line of a named limit. Private.';
 
 create or replace view done_jobs as
@@ -10438,6 +11252,18 @@ comment on column named_limits.waiting is
 
 comment on view named_limits is 'The named limits, with their use and pause.';
 
+comment on column parked_rank.group_key is 'Key of the job''s group.';
+
+comment on column parked_rank.group_position is 'Its position in the group at that time.';
+
+comment on column parked_rank.job_id is 'Id of the job.';
+
+comment on column parked_rank.lane_id is 'Lane of the job when it was parked.';
+
+comment on column parked_rank.queue_id is 'Id of the queue.';
+
+comment on column parked_rank.sweep_at is 'When a sweep next checks whether the job is stored.';
+
 comment on column retry_state.sweep_at is 'When _sweep_side_rows next looks for the job.';
 
 comment on column step_failure.sweep_at is 'When _sweep_side_rows next looks for the job.';
@@ -10483,6 +11309,8 @@ comment on function _matching_jobs is null;
 
 comment on function _move_legacy_history is null;
 
+comment on function _order_candidates is null;
+
 comment on function _record_failed_unpark is null;
 
 comment on function _record_group_limit_sweep is null;
@@ -10514,6 +11342,8 @@ comment on function _sweep_position is null;
 comment on function _sweep_retry_states is null;
 
 comment on function _sweep_step_failures is null;
+
+comment on function _try_lock_in_order is null;
 
 comment on function _unpark_failed_in is null;
 
@@ -10559,6 +11389,8 @@ drop function _matching_jobs;
 
 drop function _move_legacy_history;
 
+drop function _order_candidates;
+
 drop function _record_failed_unpark;
 
 drop function _record_group_limit_sweep;
@@ -10590,5 +11422,7 @@ drop function _sweep_position;
 drop function _sweep_retry_states;
 
 drop function _sweep_step_failures;
+
+drop function _try_lock_in_order;
 
 drop function _unpark_failed_in;

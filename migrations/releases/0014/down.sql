@@ -57,6 +57,6 @@ begin
 end $$;
 
 -- At the next downgrade.
-drop table if exists named_limit, limit_pause, limit_usage;
+drop table if exists named_limit, limit_pause, limit_usage, parked_rank;
 drop type if exists limit_place;
 alter table throttle drop column if exists counted_for;

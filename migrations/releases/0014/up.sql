@@ -52,6 +52,20 @@ create table if not exists limit_usage (
   autovacuum_vacuum_threshold = 500
 );
 
+create table if not exists parked_rank (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  lane_id bigint not null,
+  group_position timestamptz not null,
+  job_id bigint not null,
+  sweep_at timestamptz not null
+);
+
+create index if not exists parked_rank_order on parked_rank (
+  queue_id, group_key, lane_id desc, group_position, job_id);
+create index if not exists parked_rank_sweep on parked_rank (sweep_at);
+alter table parked_rank replica identity full;
+
 alter table throttle add column if not exists counted_for interval;
 
 update throttle t
@@ -72,7 +86,7 @@ begin
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
       values ('named_limit', 'queue'::regclass), ('limit_pause', 'queue'),
-        ('limit_usage', 'throttle')
+        ('limit_usage', 'throttle'), ('parked_rank', 'postponed_job')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

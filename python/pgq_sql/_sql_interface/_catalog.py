@@ -587,10 +587,10 @@ FLUSHED_TABLES = [
     "death_count", "declared_schedule", "dedup", "discarded_job", "done_job", "failure_hook",
     "follow_up", "group_cursor", "group_setting", "group_sweep", "group_throttle", "imported_job",
     "job", "job_error", "job_external_id", "job_retention", "job_step", "job_wait", "limit_pause",
-    "limit_usage", "link", "moved_jobs", "operator_action", "passed_over", "passed_producer",
-    "postponed_job", "pruned_pause", "queue_minute", "queue_pause", "replacement", "retry_state",
-    "run_limit", "schedule", "schedule_declaration", "schedule_option", "schedule_owner",
-    "schedule_report", "step_failure", "stopped_attempt", "stopping_lease", "suspect",
-    "task_minute", "throttle", "worker_report",
+    "limit_usage", "link", "moved_jobs", "operator_action", "parked_rank", "passed_over",
+    "passed_producer", "postponed_job", "pruned_pause", "queue_minute", "queue_pause",
+    "replacement", "retry_state", "run_limit", "schedule", "schedule_declaration",
+    "schedule_option", "schedule_owner", "schedule_report", "step_failure", "stopped_attempt",
+    "stopping_lease", "suspect", "task_minute", "throttle", "worker_report",
 ]
 """The tables that the Django command `flush` empties."""

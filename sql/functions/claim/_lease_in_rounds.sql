@@ -37,6 +37,7 @@ declare
   run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
   refused_id bigint;
+  is_sequence boolean := false;
   taken integer;
   too_few_jobs boolean;
   parking_moved_jobs boolean;
@@ -68,6 +69,13 @@ begin
       refused_id := chosen.refused_id;
     end if;
 
+    if together then
+      is_sequence := exists (
+        select from job j
+        where j.ctid = chosen.candidates[1]
+          and j.group_key is not null and not (select * from _is_tenant(target.id, j.group_key)));
+    end if;
+
     -- 2. Lease those that are still ready. The lease is computed as in _run_claim.
     -- test point: grouped claim update
     return query
@@ -75,7 +83,7 @@ begin
       update job j
       set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
-        -- A job keeps its slot through retries and releases.
+        -- The job of a sequence keeps its slot through retries and releases.
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
         -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
@@ -129,10 +137,12 @@ begin
     where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
       or c.id <> all ((select _release_suspects(
         array(select a.id from claimed a), _lease_in_rounds.worker))::bigint[])
-    -- Priority and run_at order the groups. No job precedes an earlier one of its group, which can
-    -- have a lower priority, or a later run_at from an unpark or a retry.
+    -- Priority and run_at order the groups. No job precedes an earlier one of its group and
+    -- priority, which can have a later run_at from an unpark or a retry. The batch of a sequence is
+    -- in order whatever the priorities.
     window earlier_in_group as (
-      partition by c.group_key collate "C", case when c.group_key is null then c.id end
+      partition by c.group_key collate "C",
+        case when c.group_key is null then c.id when not is_sequence then c.lane_id end
       order by c.group_position, c.id)
     order by min(c.lane_id) over earlier_in_group desc, max(c.run_at) over earlier_in_group,
       c.group_position, c.id;

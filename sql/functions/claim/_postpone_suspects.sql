@@ -1,7 +1,7 @@
 -- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
 -- worker may not hold, and returns whether another claim may find a job.
 --
--- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
+-- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes and _free_tenant_slots.
 -- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
 --         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
@@ -71,6 +71,7 @@ begin
       resume_at = case when j.group_key is not null then _group_position(j) end
     where j.ctid = any (ctids);
     if found then
+      perform _free_tenant_slots(ids[1:in_front]);
       perform _record_progress(queue_id);
     end if;
   end if;

@@ -25,7 +25,7 @@ declare
   key constant text := (select j.group_key from job j where j.ctid = leader[1]);
 begin
   if key is null then
-    return _order_candidates(ungrouped, '{}', true);
+    return _merge_candidates(ungrouped, '{}');
   end if;
   return _lock_group_batch(target, key, tail, n);
 end

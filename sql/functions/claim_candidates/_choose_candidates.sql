@@ -1,7 +1,7 @@
 -- _choose_candidates: selects the jobs that one round of _lease_in_rounds should try to lease.
 --
--- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _try_lock_in_order and
---         _choose_batch.
+-- Locks:  as _scan_by_run_time or _scan_in_turn, _evaluate_dependencies, _choose_batch and
+--         _try_lock_ready.
 -- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
 --         are as in _scan_by_run_time. `jobs_may_remain` means that the scan stopped early or made
@@ -43,7 +43,6 @@ declare
   within record;
   several boolean := target.group_limit > 1;
   shares integer[];
-  grouped tid[];
   ungrouped bigint[];
   tail timestamptz;
 begin
@@ -55,9 +54,7 @@ begin
       target, case when together then 1 else n end, linked, limited, write_limit);
     free := '{}';
     candidates := front.candidates;
-    grouped := candidates;
     states := front.states;
-    several := several or limited;
     jobs_may_remain := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -95,28 +92,21 @@ begin
     end if;
     if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       ungrouped := free;
       free := '{}';
     end if;
   end if;
-  -- 2. If a group can have several candidates, none may overtake one that is locked.
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  -- 3. For claim_group, replace the candidates with one batch.
+  -- 2. For claim_group, replace the candidates with one batch.
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
   end if;
-  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- 3. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
   -- claims do not count.
   if n > 1 and max_bytes is not null then
     if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
+      candidates := _merge_candidates(free, candidates);
       free := '{}';
     end if;
     candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);

@@ -48,7 +48,7 @@ begin
     chosen := _choose_candidates(
       target, size, max_bytes, linked, together, round, write_limit, use_round_robin);
     if cardinality(chosen.free) > 0 then
-      chosen.candidates := _order_candidates(chosen.free, chosen.candidates, true);
+      chosen.candidates := _merge_candidates(chosen.free, chosen.candidates);
     end if;
     fit := _admit_candidates(target.id, limits, chosen.candidates, size, place.since, chosen.clock);
 

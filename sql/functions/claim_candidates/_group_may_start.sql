@@ -25,7 +25,7 @@ declare
 begin
   if target.group_limit < unlimited() and exists (
       select from _holders_in_group(target.id, key, tail) h
-      where h.lease_until is not null or h.run_at > clock
+      where h.lease_until is not null or h.run_at > clock and target.group_limit = 1
       offset target.group_limit - 1)
     or exists (
       select from dead_job d
@@ -39,7 +39,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';

@@ -1,4 +1,5 @@
--- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
+-- _lock_group_batch: locks up to n runnable jobs of a group and returns their ctids. Those of a
+-- sequence are consecutive.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
@@ -32,15 +33,9 @@ begin
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
     array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
-  batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(),
-    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
-  if target.group_limit > 1 then
-    -- Leading jobs that cannot run yet do not block the remaining slots.
-    batch := batch[(
-      select min(u.idx)
-      from unnest(batch) with ordinality u (ctid, idx)
-      where u.ctid is not null):];
+  batch := _next_in_groups(target, array[group_key], null, tail, _now(), least(n, 1000000));
+  if slots > 1 then
+    return _try_lock_ready(batch, n, _now());
   end if;
   batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- To preserve the order, end the batch at the first job that cannot be locked.

@@ -1,4 +1,5 @@
--- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
+-- _next_in_groups: returns the ctids of the jobs that may run next in the given groups. The
+-- statement here is for sequences.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
@@ -28,31 +29,26 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  next_jobs constant tid[] := array(
+  next_jobs tid[];
+begin
+  if target.group_limit > 1 then
+    return _next_in_tenants(target, groups, shares, tail, clock, run);
+  end if;
+  next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free, because
     -- that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
-          as free
+        count(*) filter (where not holder.unleased) = 0 as is_free
       from (
-        (
-          select h.ctid, h.lease_until is null as unleased, 1 as slots
-          from _holders_in_group(target.id, g.key, tail) h
-          -- A group with unlimited slots needs no count, and can have many holders. Read only
-          -- those without a lease that have been due longest.
-          where h.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
-            and (h.lease_until is null or target.group_limit < unlimited())
-          order by h.run_at
-          limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
-        )
+        select h.ctid, h.lease_until is null as unleased
+        from _holders_in_group(target.id, g.key, tail) h
         union all
-        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- A dead job that blocks the group takes the slot. The subquery runs once, and saves the
         -- lookup for each group if no group of the queue is blocked.
-        select null, false as unleased, target.group_limit as slots
+        select null, false as unleased
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
@@ -70,7 +66,7 @@ declare
           ) as stopped
         from (
           (
-            -- Holders between attempts. One that is not ready keeps only its own slot.
+            -- Holders between attempts. One that is not ready keeps the slot.
             select j.ctid, j.id, _has_started(j.token) as started,
               _group_position(j) as group_position,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
@@ -90,8 +86,7 @@ declare
               -- In this scan and the next two, an expired job counts only if its death will block
               -- the group.
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            -- Read 10 more than the share, because those expired jobs are read but not returned.
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -104,7 +99,7 @@ declare
             from _waiting_in_group(target.id, g.key, _turn_unparked(), tail, 'infinity') w
             where least(w.group_position, w.run_at) <= clock
               and (w.expires_at is null or w.expires_at > clock or target.dead_group = 'block')
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
           union all
           (
@@ -112,20 +107,19 @@ declare
             select w.ctid, w.id, false as started, w.group_position, false as ready, true as stops
             from _waiting_in_group(target.id, g.key, _turn_parked_group(), tail, 'infinity') w
             where w.expires_at is null or w.expires_at > clock or target.dead_group = 'block'
-            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+            limit coalesce(run, 1)
           )
         ) candidate
-        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
-        -- jobs may wait for them. A batch needs only one free slot.
+        -- 3. Give the slot to the first candidate, or to a batch. Started jobs come first, because
+        -- other jobs may wait for them.
         order by candidate.started desc, candidate.group_position, candidate.id
-        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+        limit case when slots.is_free then coalesce(run, 1) else 0 end
       ) ranked
       -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
       -- jobs that are not ready, so that the caller can end it there.
       where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
     ) chosen);
-begin
   return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;

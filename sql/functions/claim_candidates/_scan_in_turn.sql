@@ -37,12 +37,14 @@ declare
   groups text[];
   locked text[] := array[]::text[];
   within record;
+  taken tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
   reached_target := false;
   for lane in
-    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail
+    select l.id, l.head, l.head_id, min(coalesce(l.tail, '-infinity')) over () as tail,
+      min(l.id) over () as lowest
     from _lane_heads(target.id, clock) l
     order by l.id desc
   loop
@@ -95,12 +97,21 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[1:wanted];
+        taken := within.candidates;
         states := states || within.states;
       else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+        taken := _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
+      -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
+      if lane.id > lane.lowest and (limited or target.group_limit > 1) then
+        taken := array(
+          select u.ctid
+          from unnest(taken) u (ctid)
+          cross join lateral (
+            select x.lane_id, x.group_key from job x where x.ctid = u.ctid offset 0) j
+          where j.lane_id >= lane.id or not (select * from _is_tenant(target.id, j.group_key)));
+      end if;
+      candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       reached_target := cardinality(candidates) >= n

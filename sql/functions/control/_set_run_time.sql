@@ -4,8 +4,9 @@
 --         _unpark_group_jobs.
 -- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
 --         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
---         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
---         moves to the future is queued again, and passes its turn to the next parked job.
+--         The slot holder of a sequence keeps its slot and position, as in a retry. Any other
+--         grouped job that moves to the future is queued again, and passes its turn to the next
+--         parked job.
 --         Without its rows in postponed_job, _wake_groups leaves the job alone even if the new time
 --         equals the end of its group's pause.
 create or replace function _set_run_time(subject job, wanted timestamptz)
@@ -68,6 +69,7 @@ begin
       and p.run_at > stamp
       and p.job_id = subject.id;
     perform _unpark_group_jobs(items);
+    perform _free_tenant_slots(array[subject.id]) where due > stamp;
   end if;
   if subject.run_at < 'infinity' then
     perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);

@@ -49,6 +49,7 @@ begin
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
+      perform _record_parked_ranks(array[job_id]) where ordered;
       perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;

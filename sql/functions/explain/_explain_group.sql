@@ -1,7 +1,7 @@
 -- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
 -- or rate, and a live job.
 --
--- Notes:  Follows the order of _next_in_groups.
+-- Notes:  Follows the order of _next_in_groups and _next_in_tenants.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -51,16 +51,16 @@ begin
     select candidate.id
     from (
       -- The slot holders. One that is running or not due counts whatever its prerequisites.
-      select h.id, h.lease_until is not null as leased, h.started, h.group_position
+      select h.id, h.lease_until is not null as leased, h.started, h.lane_id, h.group_position
       from _holders_in_group(target.id, subject.group_key, tail) h
-      where h.lease_until is not null or h.run_at > clock or not h.unevaluated
-        or not exists (
+      where (limits.slots = 1 or h.run_at <= clock)
+        and (h.lease_until is not null or h.run_at > clock or not h.unevaluated or not exists (
           select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = h.id
-          offset 0)
+          offset 0))
       union all
       -- The first jobs in each other state.
       select first.id, false, first.started and state.turn <> _turn_parked_group(),
-        first.group_position
+        first.lane_id, first.group_position
       from (values (_turn_queued()), (_turn_unparked()), (_turn_parked_group())) state (turn)
       cross join lateral (
         select w.*
@@ -78,8 +78,20 @@ begin
             offset 0))
         limit limits.slots
       ) first
+      union
+      -- A tenant's later jobs can be first by their priority.
+      select p.id, false, false, p.lane_id, p.group_position
+      from _first_parked(target.id, subject.group_key, limits.slots, clock) p
+      where limits.slots > 1
+      union
+      select subject.id, false, false, subject.lane_id, _group_position(subject)
+      where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null
     ) candidate
-    order by candidate.leased desc, candidate.started desc, candidate.group_position, candidate.id
+    group by candidate.id, candidate.leased, candidate.lane_id, candidate.group_position
+    order by candidate.leased desc,
+      case when limits.slots = 1 then bool_or(candidate.started)::integer else candidate.lane_id end
+        desc,
+      candidate.group_position, candidate.id
     limit limits.slots);
 
   -- 3. The job waits for its group if other jobs take all slots.

@@ -19,6 +19,7 @@ begin
     _sweep_side_table('retry_state', n),
     -- These options apply only to a job that is dead or can still die.
     _sweep_side_table('job_retention', n, '6 hours', until_ack => true),
+    _sweep_side_table('parked_rank', n, '6 hours', until_ack => true),
     _sweep_side_table('failure_hook', n, '6 hours', until_ack => true),
     _sweep_side_table('follow_up', n, '24 hours', other_id => 'letter_id')]);
 end

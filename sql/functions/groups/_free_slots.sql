@@ -32,26 +32,33 @@ begin
     vacant := max_unparked;
   else
     select limits.slots - count(*) into vacant
-    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock));
+    from _holders_in_group(target.id, group_key, _queue_tail(target.id, clock)) h
+    where limits.slots = 1 or h.run_at <= clock;
   end if;
 
   -- The count stops at the number of vacant slots, because a backlog can consist of unparked jobs.
+  -- A job that follows a parked one takes no slot, because it cannot start first. That happens when
+  -- _hold_group parks a retried job after it has postponed a later one, or a tenant an urgent job.
   with first_unparked as (
-    select w.group_position, w.id
+    select case when limits.slots > 1 then -w.lane_id else 0 end as rank, w.group_position, w.id
     from _waiting_in_group(target.id, group_key, _turn_unparked(), null, 'infinity') w
     where w.run_at <= clock
     limit greatest(vacant, 0)
   ), first_parked as (
-    select w.group_position, w.id
-    from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
-    where w.expires_at is null or w.expires_at > clock
-    limit 1
+    (
+      select 0, w.group_position, w.id
+      from _waiting_in_group(target.id, group_key, _turn_parked_group(), null, 'infinity') w
+      where limits.slots = 1 and (w.expires_at is null or w.expires_at > clock)
+      limit 1
+    )
+    union all
+    select -p.lane_id, p.group_position, p.id
+    from _first_parked(target.id, group_key, 1, clock) p
+    where limits.slots > 1
   )
   select count(*) into unparked
   from first_unparked u
-  -- A job that follows a parked one takes no slot, because it cannot start first. That happens
-  -- when _hold_group parks a retried job after it has postponed a later one.
-  where ((u.group_position, u.id) > (select * from first_parked f)) is not true;
+  where ((u.rank, u.group_position, u.id) > (select * from first_parked f)) is not true;
 
   -- The allowance is the number of starts that the group's rate permits, or null without a rate.
   return least(vacant, limits.allowance) - unparked;

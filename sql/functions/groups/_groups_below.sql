@@ -58,12 +58,12 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- The group is full if at least as many holders as it has slots are running or not yet due.
-    -- The offset finds a row only then.
+    -- The group is full if at least as many holders as it has slots are running, or in a sequence
+    -- not yet due. The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from _holders_in_group(_groups_below.queue_id, g.key, tail) h
-        where h.lease_until is not null or h.run_at > clock
+        where h.lease_until is not null or h.run_at > clock and own.slots = 1
         offset own.slots - 1)
       from coalesce((
         select s.group_limit from group_setting s

@@ -6,7 +6,7 @@
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
 --         that removing it unparks the next. Idle consumers find its time in next_run_at.
---         A group with one slot keeps its holders, which are postponed too, so that no other job
+--         A sequence keeps its holders, which are postponed too, so that no other job
 --         starts between their attempts. The holders of other groups are parked.
 --         A job is postponed by at most an hour, because run_at must be finite.
 create or replace function _hold_group(target queue, key text, n integer)
@@ -26,6 +26,7 @@ declare
   limits record;
   holders bigint[];
   postponed bigint[] := '{}'::bigint[];
+  first record;
   waiting bigint;
   had_parked boolean;
   parked boolean;
@@ -43,8 +44,6 @@ begin
     return false;
   end if;
 
-  -- The holders of several limited slots are parked together, because one that remained would start
-  -- before the earlier ones.
   holders := array(
     select j.id from job j
     where _queue_of(j.lane_id) = target.id
@@ -52,7 +51,7 @@ begin
       and j.turn = _turn_holds_slot()
       and j.run_at between tail and clock
       and j.lease_until is null
-    limit case when limits.slots in (1, unlimited()) then n else 10000 end
+    limit n
     for update skip locked);
   if limits.slots = 1 then
     postponed := holders;
@@ -62,16 +61,26 @@ begin
   parked := _park_group_jobs(target, key, holders, n, tail, clock);
 
   if (parked or had_parked) and postponed = '{}' then
+    -- Claims meet the group in the lane of its postponed job, so that must be a tenant's first.
+    select p.id, p.lane_id into first
+    from _first_parked(target.id, key, 1, clock) p where limits.slots > 1;
     select j.id into waiting
     from postponed_job p
     cross join lateral (
       select x.id from job x
       where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+        and (x.lane_id < first.lane_id) is not true
       for no key update skip locked
     ) j
     where p.queue_id = target.id and p.group_key = key and p.run_at > clock
     limit 1;
     if waiting is null then
+      postponed := array(
+        select j.id from job j where j.id = first.id and j.turn + 0 = _turn_parked_group()
+        for update skip locked);
+    end if;
+    -- If that job is locked, the oldest one that is not takes its place, as in a sequence.
+    if waiting is null and postponed = '{}' then
       postponed := array(
         select j.id from job j
         where _queue_of(j.lane_id) = target.id
@@ -81,7 +90,7 @@ begin
         order by _group_position(j), j.id
         limit 1
         for update skip locked);
-    elsif not had_parked then
+    elsif waiting is not null and not had_parked then
       -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
       update job j set awaited = true where j.id = waiting;
     end if;

@@ -3,8 +3,9 @@
 -- any job.
 --
 -- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
---         _first_job_is_locked, _park_group_jobs, _hold_group, _yield_slot_to_children and
---         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+--         _first_job_is_locked, _park_group_jobs, _hold_group, _free_tenant_slots,
+--         _yield_slot_to_children and _unpark_group_jobs. It tests the group locks, and keeps at
+--         most 16.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
@@ -16,8 +17,8 @@
 --            one and then sees the parked jobs. The flag is rewritten even if it is set, so that a
 --            deleter with an older snapshot fails with 40001 instead of missing them.
 --         4. If a holder is locked, it may be ending. Skip the group or record it in passed_over.
---         5. Park the jobs. These include excess holders, which remain when a batch from
---            claim_group is retried or released.
+--         5. Park the jobs. These include excess holders, which remain when the batch of a
+--            sequence is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
 --         group lock is needed only if the group may not be full or has excess holders.
 --         `in_sweep` treats running holders as locked, so that their acks and heartbeats do not
@@ -90,8 +91,14 @@ begin
     -- A group with unlimited slots is never full, and can have any number of holders.
     holders := case slots when unlimited() then '{}'
       else _slot_holders(target.id, backlog_key, clock) end;
+    -- Only running jobs keep a tenant full. Its other holders were released without a delay, or
+    -- date from a time when the group had one slot.
+    if slots > 1 and cardinality(holders) >= slots then
+      perform _free_tenant_slots(holders);
+      holders := _slot_holders(target.id, backlog_key, clock);
+    end if;
     excess := '{}';
-    if cardinality(holders) > slots and locks_left > 0
+    if slots = 1 and cardinality(holders) > 1 and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
     then
       continue when not pg_try_advisory_xact_lock(lock_key);

@@ -20,43 +20,53 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  highest bigint;
+  ids bigint[];
 begin
   -- test point: park group jobs
-  update job j
-  set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
-  where j.id = any (array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_queued()
-        and _group_position(x) >= tail
-        and _group_position(x) <= clock
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where _queue_of(x.lane_id) = target.id
-        and x.group_key = key
-        and x.turn = _turn_unparked()
-        and x.run_at <= clock
-        and x.lease_until is null
-      order by _group_position(x), x.id
-      limit n
-      for update skip locked
-    ) || array(
-      select x.id
-      from job x
-      where x.id = any (excess)
-        and x.turn = _turn_holds_slot()
-        and x.run_at <= clock
-        and x.lease_until is null
-      for update skip locked
-    ));
-  return found;
+  with parked as (
+    update job j
+    set turn = _turn_parked_group(), resume_at = _group_position(j), run_at = 'infinity'
+    where j.id = any (array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_queued()
+          and _group_position(x) >= tail
+          and _group_position(x) <= clock
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where _queue_of(x.lane_id) = target.id
+          and x.group_key = key
+          and x.turn = _turn_unparked()
+          and x.run_at <= clock
+          and x.lease_until is null
+        order by _group_position(x), x.id
+        limit n
+        for update skip locked
+      ) || array(
+        select x.id
+        from job x
+        where x.id = any (excess)
+          and x.turn = _turn_holds_slot()
+          and x.run_at <= clock
+          and x.lease_until is null
+        for update skip locked
+      ))
+    returning j.id, j.lane_id
+  )
+  select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
+  -- This test spares a queue with one priority the search for its jobs.
+  perform _record_parked_ranks(ids)
+  where exists (select from lane l where l.id >= _first_lane(target.id) and l.id < highest);
+  return ids is not null;
 end
 $$;

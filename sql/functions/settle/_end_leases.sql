@@ -1,13 +1,14 @@
 -- _end_leases: ends the leases of jobs and returns the jobs to their queues. It returns their ids
 -- in ascending order. Every retry, release and recovery of an expired lease does so here.
 --
--- Locks:  as _register_job_lanes. The caller has locked the jobs, and notifies idle consumers.
+-- Locks:  as _register_job_lanes and _free_tenant_slots. The caller has locked the jobs, and
+--         notifies idle consumers.
 -- Notes:  ids must ascend, and may include jobs that the caller has ended since it locked them.
 --         delays and errors parallel ids. A null delay means the job's backoff, and a null error
 --         keeps its last one. The jobs in `refunded`, which must ascend too, use no attempt.
 --         `expired` means that a sweep ends the leases, instead of their consumer.
 --         A job that ends is deleted instead. A parent that runs again after its children is
---         reinserted by _reinsert_parents. _release_to_wait may free the slot that is kept here.
+--         reinserted by _reinsert_parents.
 create or replace function _end_leases(
   ids bigint[],
   delays interval[],
@@ -29,6 +30,7 @@ declare
   stamp constant timestamptz := _register_job_lanes(ids);
   ended bigint[];
   woken_parents bigint[];
+  delayed bigint[];
 begin
   with updated as (
     update job j
@@ -41,18 +43,23 @@ begin
         select _job_backoff(j.attempt, j.retry_backoff, j.retry_factor, j.retry_delay,
           j.retry_max_delay, j.retry_jitter, q)
         from queue q where q.version = j.settings)),
-      -- A job in a group keeps its position and its slot.
+      -- A job in a group keeps its position and its slot, except as below.
       resume_at = case when j.group_key is not null then _group_position(j) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children
+    returning j.id, j.children, j.group_key is not null and j.run_at > _now() as is_delayed
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0)
-  into ended, woken_parents
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.is_delayed)
+  into ended, woken_parents, delayed
   from updated u;
+
+  -- A tenant has no order to protect, so its other jobs run during the delay.
+  if delayed is not null then
+    perform _free_tenant_slots(delayed);
+  end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
   -- claim must evaluate it again, so that its handler learns of them. After an attempt that failed

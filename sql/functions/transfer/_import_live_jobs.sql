@@ -18,6 +18,7 @@ declare
     where i.kind = 'settings');
   earliest jsonb;
   used record;
+  parked bigint[];
   released bigint := 0::bigint;
 begin
   perform pg_advisory_xact_lock_shared(_import_lock_key(e.id)) from unnest(existing) e (id);
@@ -44,18 +45,23 @@ begin
     group by q.id
   ) x;
 
-  insert into job overriding system value
-  select j.*
-  from (
-    select l.fields, q.queue_id,
-      (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
-        as not_before
-    from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
-    where l.type = 'job'
-    window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
-      rows current row)
-  ) x
-  cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j;
+  with inserted as (
+    insert into job overriding system value
+    select j.*
+    from (
+      select l.fields, q.queue_id,
+        (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
+          as not_before
+      from import_line l, lateral (select queue_ids ->> (l.fields ->> 'settings')) q (queue_id)
+      where l.type = 'job'
+      window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
+        rows current row)
+    ) x
+    cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j
+    returning id, turn
+  )
+  select array_agg(i.id) into parked from inserted i where i.turn = _turn_parked_group();
+  perform _record_parked_ranks(parked);
   return released;
 end
 $$;

@@ -28,7 +28,7 @@ begin
     declared_schedule, schedule_report,
     crash_count, passed_producer, stopping_lease, stopped_attempt, retry_state,
     discarded_job, imported_job, operator_action, queue_option, queue_pause,
-    limit_pause, limit_usage, named_limit, queue}'::regclass[]
+    limit_pause, limit_usage, named_limit, parked_rank, queue}'::regclass[]
   loop
     execute format('delete from %s', relation);
     perform setval(s.seqrelid, s.seqstart, false)

@@ -52,6 +52,8 @@ INLINED = [
     "_group_limits",
     "_has_group_limits",
     "_group_cursors",
+    "_is_tenant",
+    "_first_parked",
     "_recent_starts",
     "_last_excess_start",
     "_rate_limited_until",
