@@ -5499,8 +5499,8 @@ begin
   next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free, because
-    -- that holder is a candidate in step 2.
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free,
+    -- because that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
         count(*) filter (where not holder.unleased) = 0 as is_free
@@ -6200,7 +6200,7 @@ begin
   select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
   -- This test spares a queue with one priority the search for its jobs.
   perform _record_parked_ranks(ids)
-  where exists (select from lane l where l.id >= _first_lane(target.id) and l.id < highest);
+  where exists (select from lane l where l.id between _first_lane(target.id) and highest - 1);
   return ids is not null;
 end
 $$;

@@ -37,8 +37,8 @@ begin
   next_jobs := array(
     select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
-    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free, because
-    -- that holder is a candidate in step 2.
+    -- 1. Test whether the slot is free. The slot of a holder without a lease counts as free,
+    -- because that holder is a candidate in step 2.
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
         count(*) filter (where not holder.unleased) = 0 as is_free

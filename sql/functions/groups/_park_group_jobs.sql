@@ -66,7 +66,7 @@ begin
   select array_agg(p.id), max(p.lane_id) into ids, highest from parked p;
   -- This test spares a queue with one priority the search for its jobs.
   perform _record_parked_ranks(ids)
-  where exists (select from lane l where l.id >= _first_lane(target.id) and l.id < highest);
+  where exists (select from lane l where l.id between _first_lane(target.id) and highest - 1);
   return ids is not null;
 end
 $$;

@@ -76,7 +76,6 @@ EQUIVALENT = {
     "_head_is_stalled/fence/j.lease_until is null": "_park_blocked_groups repeats the check",
     "_interface/grant/_now": "_now only returns the time",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
-    "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/j.lease_until is not null (after clock) j where)": "a later statement repeats the check",
