@@ -22476,8 +22476,8 @@ Arguments:
   retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
     a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
-  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
-    with a policy rejects it.
+  group_key: 1 to 1000 bytes. Jobs with the same key run `group_limit` at a time, and in order if
+    that is 1. A queue with a policy rejects it.
   dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
     require it.
   dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
@@ -31989,7 +31989,8 @@ Arguments:
     means no limit.
   rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
   group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
-    1.
+    1, which runs them in order. Above 1, they start by priority, and a job frees its slot while it
+    waits for a retry.
   dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.
@@ -38535,7 +38536,7 @@ comment on function reschedule is $comment$
 Changes the run time of a job that is not running.
 
 Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
-that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
+that is suspended or waits for another job stays so. A job that holds its group's only slot keeps it;
 any other joins its group at the new time.
 
 Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
@@ -51199,7 +51200,7 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+select groups in turn instead of by run time. The jobs of a sequence keep their order. Each claim
 increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
 `lease_until`.
 
@@ -51222,13 +51223,13 @@ Example:
   -- 2 | 1 | 1 | {"to": "bob@example.com"}
 $comment$;
 
--- claim_group: leases up to n consecutive jobs of one group as a batch.
+-- claim_group: leases up to n jobs of one group as a batch.
 --
 -- Locks:  as claim.
 -- Raises: as claim; 25001 above READ COMMITTED.
 -- Notes:  The first ready job whose group has a free slot selects the group. Every job of the batch
 --         counts toward group_limit, so the group waits until fewer than that remain. Retried and
---         released jobs run again before the rest of the group.
+--         released jobs run again before the rest of a sequence.
 create or replace function claim_group(
   queue text,
   worker text,
@@ -51252,9 +51253,9 @@ $$;
 comment on function claim_group is $comment$
 Leases up to `n` jobs of one group, for a handler that processes them as a batch.
 
-Returns the columns of `claim`, with the jobs in group order. Settle them in that order, and if
-one fails, release the later ones. Each job counts towards the group's limit and rate. Jobs without
-a group are batched with each other.
+Returns the columns of `claim`. If the group has one slot, the jobs are consecutive: settle them in
+that order, and if one fails, release the later ones. Otherwise they are its most urgent jobs. Each
+job counts towards the group's limit and rate. Jobs without a group are batched with each other.
 
 Arguments:
   queue: The name of the queue.

@@ -8964,6 +8964,33 @@ Example:
   -- 2 | 1 | 1
 $comment$;
 
+comment on function claim is $comment$
+Leases up to `n` ready jobs of a queue and returns them.
+
+Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
+select groups in turn instead of by run time. The jobs of a sequence keep their order. Each claim
+increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
+`lease_until`.
+
+Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
+an empty claim, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, such as the host name and process id. One label gets only a few
+    of the jobs whose leases keep expiring, and the claim postpones the others.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, at least 1 ms. Null selects each job's own. No lease
+    lasts beyond the `max_run_time` of the job or its queue.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups or limits.
+
+Example:
+  select job_id, token, attempt, payload
+  from pgq_sql.claim(queue => 'emails', worker => 'worker-2', n => 10);
+  -- 2 | 1 | 1 | {"to": "bob@example.com"}
+$comment$;
+
 comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
@@ -8991,6 +9018,29 @@ Example:
   select pgq_sql.create_queue('reports');
   select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
   -- 5000
+$comment$;
+
+comment on function claim_group is $comment$
+Leases up to `n` jobs of one group, for a handler that processes them as a batch.
+
+Returns the columns of `claim`. If the group has one slot, the jobs are consecutive: settle them in
+that order, and if one fails, release the later ones. Otherwise they are its most urgent jobs. Each
+job counts towards the group's limit and rate. Jobs without a group are batched with each other.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('events');
+  select count(pgq_sql.enqueue('events', group_key => key))
+  from unnest(array['ada', 'bob', 'ada']) key;
+  select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
+  -- {ada,ada}
 $comment$;
 
 create or replace function count_children(job_ids bigint[])
@@ -9152,7 +9202,8 @@ Arguments:
     means no limit.
   rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
   group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
-    1.
+    1, which runs them in order. Above 1, they start by priority, and a job frees its slot while it
+    waits for a retry.
   dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.
@@ -9518,8 +9569,8 @@ Arguments:
   retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
     a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
-  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
-    with a policy rejects it.
+  group_key: 1 to 1000 bytes. Jobs with the same key run `group_limit` at a time, and in order if
+    that is 1. A queue with a policy rejects it.
   dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
     require it.
   dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
@@ -10675,6 +10726,28 @@ begin
   return _job_state(job_id);
 end
 $$;
+
+comment on function reschedule is $comment$
+Changes the run time of a job that is not running.
+
+Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
+that is suspended or waits for another job stays so. A job that holds its group's only slot keeps it;
+any other joins its group at the new time.
+
+Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
+is swept.
+
+Arguments:
+  job_id: The id of the job.
+  run_at: The new run time. A past time means now, and does not change a job that is already due.
+  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  -- rescheduled
+$comment$;
 
 create or replace function resume_group(queue text, group_key text)
 returns boolean

@@ -28,7 +28,7 @@ comment on function claim is $comment$
 Leases up to `n` ready jobs of a queue and returns them.
 
 Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
-select groups in turn instead of by run time. The jobs of one group keep their order. Each claim
+select groups in turn instead of by run time. The jobs of a sequence keep their order. Each claim
 increases the job's `token` and `attempt`. Settle each job with its `job_id` and `token` before
 `lease_until`.
 

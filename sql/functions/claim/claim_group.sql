@@ -1,10 +1,10 @@
--- claim_group: leases up to n consecutive jobs of one group as a batch.
+-- claim_group: leases up to n jobs of one group as a batch.
 --
 -- Locks:  as claim.
 -- Raises: as claim; 25001 above READ COMMITTED.
 -- Notes:  The first ready job whose group has a free slot selects the group. Every job of the batch
 --         counts toward group_limit, so the group waits until fewer than that remain. Retried and
---         released jobs run again before the rest of the group.
+--         released jobs run again before the rest of a sequence.
 create or replace function claim_group(
   queue text,
   worker text,
@@ -28,9 +28,9 @@ $$;
 comment on function claim_group is $comment$
 Leases up to `n` jobs of one group, for a handler that processes them as a batch.
 
-Returns the columns of `claim`, with the jobs in group order. Settle them in that order, and if
-one fails, release the later ones. Each job counts towards the group's limit and rate. Jobs without
-a group are batched with each other.
+Returns the columns of `claim`. If the group has one slot, the jobs are consecutive: settle them in
+that order, and if one fails, release the later ones. Otherwise they are its most urgent jobs. Each
+job counts towards the group's limit and rate. Jobs without a group are batched with each other.
 
 Arguments:
   queue: The name of the queue.

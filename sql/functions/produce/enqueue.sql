@@ -143,8 +143,8 @@ Arguments:
   retry_max_delay: The delay at which the backoff stops growing, before jitter. It does not shorten
     a `retry_delay` that was given for the job or its queue.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
-  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
-    with a policy rejects it.
+  group_key: 1 to 1000 bytes. Jobs with the same key run `group_limit` at a time, and in order if
+    that is 1. A queue with a policy rejects it.
   dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
     require it.
   dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.

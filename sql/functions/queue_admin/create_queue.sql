@@ -114,7 +114,8 @@ Arguments:
     means no limit.
   rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
   group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
-    1.
+    1, which runs them in order. Above 1, they start by priority, and a job frees its slot while it
+    waits for a retry.
   dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.

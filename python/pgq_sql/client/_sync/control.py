@@ -109,7 +109,8 @@ class Controlling(BaseClient):
                 10000. The default is no limit.
             rate_interval: The window of `rate_limit`. The default is 1 second.
             group_limit: The maximum number of running jobs per group, 1 to 10000 or `UNLIMITED`.
-                The default is 1.
+                The default of 1 runs them in order. Above 1, they start by priority, and a job
+                frees its slot while it waits for a retry.
             group_rate_limit: The maximum number of attempts of one group that start in any
                 `group_rate_interval`. The default is no limit.
             group_rate_interval: The window of `group_rate_limit`. The default is 1 second.

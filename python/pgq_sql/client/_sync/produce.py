@@ -83,10 +83,10 @@ class Producing(BaseClient):
             retry_max_delay: The longest retry delay, before jitter.
             retry_jitter: The lowest and highest random factor on each retry delay, 0 to 10.
             group_key: 1 to 1000 bytes. The queue's jobs with the same key run `group_limit` at a
-                time, in the order of their run times, regardless of priority. A later job can
-                overtake a delayed one, but a job that is retrying keeps its place. A queue with a
-                policy rejects the key. Here and in `dedup_key` and `external_id`, an integer or a
-                UUID is stored as its text.
+                time. If that is 1, they run in the order of their run times, regardless of
+                priority: a later job can overtake a delayed one, but not one that is retrying. A
+                queue with a policy rejects the key. Here and in `dedup_key` and `external_id`, an
+                integer or a UUID is stored as its text.
             dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The other dedup
                 arguments require it.
             dedup_mode: What happens if an unfinished job holds the key. `ignore` (the default)

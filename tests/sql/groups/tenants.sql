@@ -1,0 +1,102 @@
+-- A group with several slots is a tenant.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir ../support/frozen_clock.sql
+\ir ../support/helpers.sql
+select plan(36);
+
+create function pg_temp.put(payloads text, key text, priority integer default 0)
+returns void language sql as $$
+  select enqueue('q', to_jsonb(p), priority, group_key => key) from string_to_table(payloads, ' ') p
+$$;
+create function pg_temp.backlog(n integer, key text, priority integer default 0)
+returns void language sql as $$
+  select enqueue_many('q', array_fill(to_jsonb(key), array[n]),
+    array_fill(priority, array[n]), group_keys => array_fill(key, array[n]))
+$$;
+create function pg_temp.pass(seconds numeric) returns void language sql as $$
+  select set_config('test.ahead', (_now() - now() + seconds * interval '1 s')::text, true)
+$$;
+create function pg_temp.restart(group_order text, options jsonb default '{}')
+returns void language sql as $$
+  select drop_queue(q.queue, force => true) from queues q;
+  select pg_temp.pass(10);
+  select create_queue('q', group_limit => 2, visibility_timeout => '1 day', retry_delay => '1 h',
+    retry_jitter => '[1,1]', options => options || jsonb_build_object('group_order', group_order));
+$$;
+-- Claims until the waiting jobs are parked, and returns the jobs that start meanwhile.
+create function pg_temp.park() returns text language sql as $$
+  select coalesce(string_agg(nullif(pg_temp.take(), ''), ' '), '') from generate_series(1, 10)
+$$;
+
+create function pg_temp.cases(o text) returns setof text language plpgsql as $$
+begin
+  perform pg_temp.restart(o), pg_temp.put('a b c d e f', 't'), pg_temp.park();
+  perform pg_temp.settle('retry', 'a'), pg_temp.settle('release', 'b', ', ''2 h''');
+  return next is(pg_temp.take(), 'c d', o || ': a delayed retry or release frees its slot');
+  perform pg_temp.settle('release', 'c'), pg_temp.settle('retry', 'd', ', null, ''0''');
+  return next is(pg_temp.take(), 'c d', o || ': without a delay, a job keeps its position');
+  perform pg_temp.pass(3601), pg_temp.put('g', 't'), pg_temp.settle('ack', 'c d');
+  return next is(pg_temp.take(), 'e f', o || ': a retry does not pass the jobs that were due');
+  perform pg_temp.settle('ack', 'e f');
+  return next is(pg_temp.take(), 'a g', o || ': it precedes those that became due later');
+  perform pg_temp.settle('release', 'a'), pg_temp.put('h', 't'), pg_temp.park();
+  perform pg_temp.settle('release', 'g'), reschedule(pg_temp.id('g'), delay => '1 h');
+  return next is(pg_temp.take(), 'h', o || ': a rescheduled job frees its slot');
+
+  perform pg_temp.restart(o), pg_temp.put('a b c', 't', -1), pg_temp.put('d', 't');
+  perform pg_temp.put('e', 't', 1);
+  return next is(pg_temp.take(), 'e d', o || ': queued jobs start by priority');
+
+  perform pg_temp.restart(o), pg_temp.put('a b', 't'), pg_temp.backlog(1500, 't'), pg_temp.park();
+  return next is((select count(*) from parked_rank p join job j on j.id = p.job_id), 0::bigint,
+    o || ': one priority needs no hints');
+  perform pg_temp.put('c', 't', 1), pg_temp.put('d', 't', 2), pg_temp.put('e', 't'), pg_temp.park();
+  perform reprioritize(pg_temp.id('e'), 3);
+  return next is((select reason from explain_job(pg_temp.id('e')) limit 1), 'group',
+    o || ': an urgent job waits for a full tenant');
+  perform pg_temp.settle('ack', 'a');
+  return next is(pg_temp.park(), 'e', o || ': a parked job whose priority was raised is next');
+  perform pg_temp.settle('ack', 'b e');
+  return next is(pg_temp.park(), 'd c', o || ': parked jobs start by priority');
+  return next is((select count(*) from parked_rank p join job j on j.id = p.job_id), 0::bigint,
+    o || ': their hints are deleted');
+
+  perform pg_temp.restart(o), pg_temp.backlog(20, 't', -1), pg_temp.put('a b', 'u');
+  perform pg_temp.put('c', 't', 1);
+  return next is(pg_temp.take(n => 3), 'c a b', o || ': an urgent job lends no priority');
+
+  -- Older jobs have no hint, because their lane was the lowest when they were parked.
+  perform pg_temp.restart(o), pg_temp.put('a b c', 't'), pg_temp.park(), pg_temp.pass(1);
+  perform pg_temp.put('d', 't', -1), pg_temp.put('e', 't'), pg_temp.park();
+  perform pg_temp.settle('ack', 'a');
+  return next is(pg_temp.take(), 'c', o || ': a hint lets no job pass an older one of its priority');
+
+  perform pg_temp.restart(o, '{"group_rate_limit": 1}'), pg_temp.put('a', 't', -1);
+  perform pg_temp.backlog(1500, 't', -1), pg_temp.park(), pg_temp.settle('ack', 'a');
+  perform pg_temp.put('b', 't', 1), pg_temp.park(), pg_temp.pass(1), pg_temp.put('c', 'u');
+  return next is(pg_temp.take(n => 1), 'b', o || ': an urgent job is next when a rate allows one');
+
+  perform pg_temp.restart(o), pg_temp.put('a b', 't', -1), pg_temp.put('c', 't', 1);
+  return next is(pg_temp.take_group(), 'c a b', o || ': a batch begins with the urgent jobs');
+
+  -- Changes between a sequence and a tenant.
+  perform pg_temp.restart(o), set_group_limits('q', 't', group_limit => 1);
+  perform pg_temp.put('a b c d', 't'), pg_temp.put('e', 't', 1), pg_temp.park();
+  perform pg_temp.settle('retry', 'a');
+  return next is(pg_temp.park(), '', o || ': a sequence waits for its retry');
+  perform set_group_limits('q', 't');
+  return next is(cardinality(string_to_array(pg_temp.park(), ' ')), 2,
+    o || ': as a tenant, it uses all its slots');
+  perform retry(j.job_id, j.token) from jobs j where j.state = 'running';
+  perform set_group_limits('q', 't', group_limit => 1), pg_temp.pass(7200);
+  return next is(
+    (select sum((select count(*) from pop('q', 10 + i))) from generate_series(1, 5) i), 5::numeric,
+    o || ': as a sequence again, it runs all its jobs');
+end
+$$;
+select pg_temp.cases('fifo');
+select pg_temp.cases('round_robin');
+
+select * from finish();
+rollback;
