@@ -38536,8 +38536,8 @@ comment on function reschedule is $comment$
 Changes the run time of a job that is not running.
 
 Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
-that is suspended or waits for another job stays so. A job that holds its group's only slot keeps it;
-any other joins its group at the new time.
+that is suspended or waits for another job stays so. A job that holds its group's only slot keeps
+it; any other joins its group at the new time.
 
 Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
 is swept.

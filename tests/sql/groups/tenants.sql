@@ -70,7 +70,8 @@ begin
   perform pg_temp.restart(o), pg_temp.put('a b c', 't'), pg_temp.park(), pg_temp.pass(1);
   perform pg_temp.put('d', 't', -1), pg_temp.put('e', 't'), pg_temp.park();
   perform pg_temp.settle('ack', 'a');
-  return next is(pg_temp.take(), 'c', o || ': a hint lets no job pass an older one of its priority');
+  return next is(pg_temp.take(), 'c',
+    o || ': a hint lets no job pass an older one of its priority');
 
   perform pg_temp.restart(o, '{"group_rate_limit": 1}'), pg_temp.put('a', 't', -1);
   perform pg_temp.backlog(1500, 't', -1), pg_temp.park(), pg_temp.settle('ack', 'a');
