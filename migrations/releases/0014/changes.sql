@@ -3463,7 +3463,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';

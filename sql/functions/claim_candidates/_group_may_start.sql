@@ -3,7 +3,8 @@
 -- Locks:  as _evaluate_next_in_groups. It tries the group lock and one job row, and releases both.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
---         another claim would take the group for blocked.
+--         another claim would take the group for blocked. Only the first job counts, even in a
+--         tenant, because the claim may select no other.
 create or replace function _group_may_start(
   target queue,
   key text,
@@ -39,7 +40,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';

@@ -1,4 +1,8 @@
-"""A row lock on a job lets no later job of its group start first, and delays no other group."""
+"""A row lock on a job delays no other group, and lets no later job of a sequence start first.
+
+A claim passes the locked job of a tenant if it has further candidates there. It has none if it
+takes one job or one batch, or if the locked job is parked ahead of them.
+"""
 
 import pytest
 
@@ -9,12 +13,16 @@ ENQUEUE = "enqueue('q', group_key => 'g')"
 BACKLOG = """count(*) from enqueue_many(
     'q', array_fill('1'::jsonb, '{5500}'), group_keys => array_fill('g'::text, '{5500}'))"""
 ROUND_ROBIN = """alter_queue('q', options => '{"group_order": "round_robin"}')"""
-LIMITS = {
+SEQUENCES = {
     "one slot": "1",
+    "own slot": "alter_queue('q', group_limit => 3), set_group_limits('q', 'g', group_limit => 1)",
+}
+TENANTS = {
     "queue": "alter_queue('q', group_limit => 3)",
     "unlimited": "alter_queue('q', group_limit => unlimited())",
     "own": "set_group_limits('q', 'g', group_limit => 3)",
 }
+LIMITS = SEQUENCES | TENANTS
 CLAIMS = {
     "claim": "claim('q', 'w', 9)",
     "claim one": "claim('q', 'w')",
@@ -25,12 +33,14 @@ CLAIM = CLAIMS["claim"]
 RECHECK = "_retry_unparks(1, 1000)"
 
 limits = pytest.mark.parametrize("limit", LIMITS.values(), ids=LIMITS)
+sequences = pytest.mark.parametrize("limit", SEQUENCES.values(), ids=SEQUENCES)
+tenants = pytest.mark.parametrize("limit", TENANTS.values(), ids=TENANTS)
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _injected(opened: Stage) -> None:
     block = f"if current_setting('test.blocks', true) = 'on' then {BLOCK} end if;"
-    point = insert_at("lock candidates in order", block)
+    point = insert_at("grouped claim update", block)
     inject(opened.conn, redefine("_maintain_for_claim", "return true;"), point)
 
 
@@ -44,11 +54,11 @@ def started(stage: Stage, claim: str = CLAIM) -> list[int]:
     return jobs
 
 
-@limits
+@sequences
 @pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
 @pytest.mark.parametrize("order", ["1", ROUND_ROBIN], ids=["fifo", "round_robin"])
 @pytest.mark.parametrize("locked", [1, 2])
-def test_an_open_signal_stops_its_group_at_the_job(stage, limit, claim, order, locked):
+def test_an_open_signal_stops_its_sequence_at_the_job(stage, limit, claim, order, locked):
     stage.select(limit, order, *[ENQUEUE] * 4, "enqueue('q', group_key => 'h')", "enqueue('q')")
     sender = stage.session()
     with sender.transaction():
@@ -56,6 +66,22 @@ def test_an_open_signal_stops_its_group_at_the_job(stage, limit, claim, order, l
         assert sorted(started(stage, claim)) == [*range(1, locked), 5, 6]
     stage.select(RECHECK)
     assert started(stage, claim) == [*range(locked, 5)]
+
+
+@tenants
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+@pytest.mark.parametrize("order", ["1", ROUND_ROBIN], ids=["fifo", "round_robin"])
+@pytest.mark.parametrize("locked", [1, 2])
+def test_an_open_signal_on_a_job_of_a_tenant(stage, limit, claim, order, locked):
+    stage.select(limit, order, *[ENQUEUE] * 4, "enqueue('q', group_key => 'h')", "enqueue('q')")
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, f"signal({locked}, 'approved')")
+        early = sorted(started(stage, claim))
+    stops = claim == CLAIMS["claim one"] or (claim, locked) == (CLAIMS["claim_group"], 1)
+    late = [*range(locked, 5)] if stops else [locked]
+    assert early == [job for job in range(1, 7) if job not in late]
+    assert started(stage, claim) == late
 
 
 @limits
@@ -69,20 +95,22 @@ def test_a_group_is_resumed_while_its_first_job_is_locked(stage, limit, claim, l
         run_step(other, lock)
         assert started(stage, claim) == []
         assert stage.select("resume_group('q', 'g')") is True
-        assert started(stage, claim) == []
+        early = started(stage, claim)
     stage.select(RECHECK)
-    assert started(stage, claim) == [1, 2, 3, 4]
+    passes = limit in TENANTS.values() and claim == CLAIM and (given == "1" or "signal" in lock)
+    assert (early, started(stage, claim)) == (([2, 3, 4], [1]) if passes else ([], [1, 2, 3, 4]))
 
 
 @limits
-def test_a_locked_job_whose_children_have_ended_stops_its_group(stage, limit):
+def test_a_job_whose_children_have_ended_is_locked(stage, limit):
     parent = "enqueue('q', group_key => 'g', on_dead => 'run')"
     stage.select(limit, parent, "enqueue('q', parent_id => 1)", "cancel(2)", ENQUEUE, ENQUEUE)
     sender = stage.session()
     with sender.transaction():
         run_step(sender, "signal(1, 'approved')")
-        assert started(stage) == []
-    assert started(stage) == [1, 3, 4]
+        early = started(stage)
+    expected = ([], [1, 3, 4]) if limit in SEQUENCES.values() else ([3, 4], [1])
+    assert (early, started(stage)) == expected
 
 
 def test_a_locked_parked_job_stops_its_group(stage):
@@ -90,23 +118,23 @@ def test_a_locked_parked_job_stops_its_group(stage):
     other = stage.session()
     with other.transaction(force_rollback=True):
         run_step(other, "suspend(2)")
-        assert stage.select(LIMITS["own"]) is True
+        assert stage.select(TENANTS["own"]) is True
         assert started(stage) == []
     assert stage.select(RECHECK, f"array(select job_id from {CLAIM} order by 1)") == [2, 3]
 
 
 def test_a_candidate_changes_before_the_claim_locks_it(stage):
-    stage.select(LIMITS["queue"], *[ENQUEUE] * 3, "enqueue('q')")
+    stage.select(TENANTS["queue"], *[ENQUEUE] * 3, "enqueue('q')")
     consumer = stage.session()
     consumer.execute("set test.blocks = on")
     step = f"select array(select job_id from {CLAIM})"
     with blocked_call(stage.conn, consumer, step) as claim:
         stage.select("reprioritize(1, 5)")
     first = claim.end()
-    assert [job for job in sorted(first) + started(stage) if job != 4] == [1, 2, 3]
+    assert (sorted(first), started(stage)) == ([2, 3, 4], [1])
 
 
-@limits
+@sequences
 def test_the_backlog_behind_a_locked_job_hides_no_other_job(stage, limit):
     stage.select(limit, BACKLOG, "enqueue('q', group_key => 'h')", "enqueue('q')")
     claim = "array(select job_id from claim('q', 'w', 2))"
@@ -119,8 +147,21 @@ def test_the_backlog_behind_a_locked_job_hides_no_other_job(stage, limit):
     assert stage.select(RECHECK, "job_id from pop('q')") == 2
 
 
+@tenants
+def test_the_backlog_behind_a_locked_job_of_a_tenant_hides_no_other_job(stage, limit):
+    stage.select(limit, BACKLOG, "enqueue('q', group_key => 'h')", "enqueue('q')")
+    claim = "array(select job_id from claim('q', 'w'))"
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, "signal(1, 'approved')")
+        assert sorted(job for _ in range(4) for job in stage.select(claim)) == [5501, 5502]
+        stage.select(RECHECK)
+    assert stage.select("job_id from pop('q')") == 1
+    assert stage.select(RECHECK, "job_id from pop('q')") == 2
+
+
 def test_the_backlog_behind_a_running_and_a_locked_job_hides_no_other_job(stage):
-    stage.select(LIMITS["queue"], ENQUEUE, f"count(*) from {CLAIM}", BACKLOG, "enqueue('q')")
+    stage.select(TENANTS["queue"], ENQUEUE, f"count(*) from {CLAIM}", BACKLOG, "enqueue('q')")
     claim = "array(select job_id from claim('q', 'w'))"
     sender = stage.session()
     with sender.transaction():
