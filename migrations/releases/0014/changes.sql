@@ -5386,7 +5386,12 @@ begin
     from job x
     where x.ctid = any (candidates || array(
       select y.ctid from job y where y.id = any (free) and y.group_key is null))
-    order by x.lane_id desc, x.run_at, x.id);
+    window later_in_group as (
+      partition by x.group_key collate "C",
+        case when x.group_key is null then x.id else x.lane_id end
+      order by _group_position(x) desc, x.id desc)
+    order by x.lane_id desc, min(x.run_at) over later_in_group, min(x.id) over later_in_group,
+      _group_position(x), x.id);
 end
 $$;
 
