@@ -112,7 +112,6 @@ EQUIVALENT = {
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (
         "concurrent sweeps skip each other's rows"
     ),
-    "_unpark_group_jobs/comparison/s.group_limit > 1": "with one slot, both branches are equal",
     "_wake_postponed_jobs/comparison/p.run_at > after (after = queue_id and)": (
         "the job is already due at the boundary"
     ),

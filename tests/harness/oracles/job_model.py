@@ -24,7 +24,7 @@ class Job:
     ended: Literal["dead", "cancelled"] | None = None
     group: str | None = None
     first_due: float = 0
-    """The job's position in its group, which retries do not change."""
+    """The job's position in its group. Only a delay in a tenant changes it."""
     joined: int = 0
     """Orders the jobs that have the same `first_due`, because the model's clock counts minutes."""
     depends_on: int | None = None
@@ -106,10 +106,14 @@ def _may_start(
     if group is None:
         return ready
     running = {job_id for job_id, job in members.items() if job.lease_until is not None}
-    free = kind.own_limits.get(group, kind.group_limit) - len(running)
+    free = kind.slots(group) - len(running)
     if free <= 0:
         return []
-    # A job that has started keeps its slot, even while it is not due.
+    if kind.is_tenant(group):
+        # Only running jobs use slots, and a batch needs one free slot.
+        ready.sort(key=lambda i: (members[i].first_due, members[i].joined))
+        return ready if batch else ready[:free]
+    # In a sequence, a job that has started keeps its slot, even while it is not due.
     line = sorted(
         (i for i, job in members.items() if i in ready or (job.token and i not in running)),
         key=lambda i: (not members[i].token, members[i].first_due, members[i].joined),

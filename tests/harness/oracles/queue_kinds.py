@@ -20,7 +20,8 @@ class Kind:
     """The first steps of each run, which reach the kind's claim paths whatever the seed.
 
     A step is `enqueue [GROUP]`, `depend [GROUP]` for a job that depends on the newest one,
-    `ack` of the newest running job, `wait MINUTES`, or a key of CLAIMS and the number of jobs.
+    `ack` or `release` (with a delay) of the newest running job, `wait MINUTES`, or a key of CLAIMS
+    and the number of jobs.
     """
     claims: tuple[str, ...] = ("claim",)
     groups: tuple[str | None, ...] = (None,)
@@ -34,6 +35,12 @@ class Kind:
     """The groups that have their own `group_limit`."""
     named_limits: Mapping[str, int] = field(default_factory=dict)
     """The initial amount of each named limit."""
+
+    def slots(self, group: str) -> int:
+        return self.own_limits.get(group, self.group_limit)
+
+    def is_tenant(self, group: str | None) -> bool:
+        return group is not None and self.slots(group) > 1
 
     @property
     def has_groups(self) -> bool:
@@ -71,9 +78,11 @@ KINDS = {
         groups=_GROUPS,
         dependencies=True,
     ),
-    # The second claim meets the third job of a full group, and must widen its scan.
+    # The second claim meets the third job of a full group, and must widen its scan. The release
+    # frees a slot for that job.
     "several slots": Kind(
-        "enqueue a, enqueue a, enqueue a, enqueue b, claim 2, claim 1, enqueue, claim_group 2",
+        "enqueue a, enqueue a, enqueue a, enqueue b, claim 2, claim 1, enqueue, claim_group 2,"
+        " ack, ack, release, claim 2",
         claims=("claim", "claim_group"),
         groups=_GROUPS,
         group_limit=2,

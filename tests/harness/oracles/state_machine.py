@@ -109,8 +109,8 @@ class QueueMachine(RuleBasedStateMachine):
             verb, _, argument = step.partition(" ")
             if verb in CLAIMS:
                 self.claim(session, verb, int(argument))
-            elif verb == "ack":
-                self.settle(session, verb, 0, stale=False, delayed=False)
+            elif verb in SETTLE:
+                self.settle(session, verb, 0, stale=False, delayed=True)
             elif verb == "wait":
                 self.wait(int(argument))
             else:
@@ -256,6 +256,8 @@ class QueueMachine(RuleBasedStateMachine):
                 "heartbeat": (replace(job, lease_until=self.now + self.lease), "extended"),
             }[verb]
             assert result == expected
+            if after and delay and self.kind.is_tenant(job.group):
+                after = replace(after, first_due=due, joined=next(self.joins))
             self.change(session, job_id, after)
 
     def control(self, session: Session, verb: str, pick: int) -> None:

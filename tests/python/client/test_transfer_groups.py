@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from pgq_sql import UNLIMITED, Client, InvalidArgument
+from support.postgres.sql import scalar
 
 HOUR, DAY = timedelta(hours=1), timedelta(days=1)
 OPTIONS = {"group_rate_limit": 100, "group_rate_interval": "1 min"}
@@ -78,6 +79,22 @@ def test_a_retry_keeps_its_delay(client, target):
     target.import_jobs(client.export_jobs())
     target.resume_group("q", "g")
     assert pop(target) == []
+
+
+@pytest.mark.parametrize("order", ["fifo", "round_robin"])
+def test_the_parked_jobs_of_a_tenant_keep_their_order(client, conn, target, order):
+    client.alter_queue("q", group_limit=2, options={"group_order": order})
+    priorities = [0, 0, 1, 0, 5, 1, 0, 5, 0, 1]
+    for number, priority in enumerate(priorities):
+        client.enqueue("q", number, group_key="g", priority=priority)
+    client.pause_group("q", "g")
+    assert pop(client) == []
+    assert scalar(conn, "select count(*) from pgq_sql.job where run_at = 'infinity'") == 9
+
+    target.import_jobs(client.export_jobs())
+    target.resume_group("q", "g")
+    started = [job.payload for _ in priorities for job in target.pop("q", 1)]
+    assert started == [4, 7, 2, 5, 9, 0, 1, 3, 6, 8]
 
 
 def test_the_groups_of_another_queue_do_not_affect_a_policy(client, target):

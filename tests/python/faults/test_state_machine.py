@@ -41,6 +41,10 @@ CLAIM_FAULTS = {
         "several slots",
         wrap("_next_in_groups", before="$1.group_limit := $1.group_limit + 1;"),
     ),
+    "a delayed job keeps its position in a tenant": (
+        "several slots",
+        redefine("_free_tenant_slots", "return;"),
+    ),
     "a batch is empty": ("batches", redefine("_lock_group_batch", "return '{}';")),
     "max_running is ignored": (
         "limits",

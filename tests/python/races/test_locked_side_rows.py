@@ -68,6 +68,13 @@ def test_sweep_skips_a_locked_crash_count(stage):
     stage.race(Race([], lock_all("crash_count"), sweep, True, [], then={left: 1}))
 
 
+def test_sweep_skips_a_locked_hint_of_a_parked_job(stage):
+    stage.conn.execute("insert into parked_rank values (1, 'g', _lane_id(1), now(), 1, now())")
+    sweep, left = late("count(*) > 0 from sweep()"), "count(*) from parked_rank"
+    stage.race(Race([], lock_all("parked_rank"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0
+
+
 def test_sweep_skips_a_locked_stopped_attempt(stage):
     stage.conn.execute("insert into stopped_attempt values (1, 1)")
     sweep, left = "count(*) > 0 from sweep()", "count(*) from stopped_attempt"
