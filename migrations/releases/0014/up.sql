@@ -118,6 +118,19 @@ begin
   end if;
 end $$;
 
+-- A retry no longer holds the slot of a tenant, but nothing would unpark the jobs behind it.
+do $$
+begin
+  if _is_subscriber() then
+    return;
+  end if;
+  perform _defer_group_unparks(q) from queue q where q.current and q.group_limit > 1;
+  insert into passed_over (queue_id, group_key)
+  select s.queue_id, s.group_key
+  from group_setting s
+  where s.group_limit > 1 and (select * from _has_parked_jobs(s.queue_id, s.group_key));
+end $$;
+
 -- CASCADE would also drop an application's views of these tables.
 do $$
 declare
