@@ -40568,10 +40568,12 @@ begin
   ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
-  -- The existing queue may have a higher group_limit.
+  -- An existing queue may have a higher group_limit. In an export of 0.13 or earlier, the jobs of a
+  -- tenant may be parked behind retries, which now hold no slots.
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
-  where q.id = any (existing) and q.current;
+  where q.current and (q.id = any (existing)
+    or q.version in (select i.new_id from import_id i where i.kind = 'settings'));
 
   insert into imported_job (queue_id, old_id, digest, job_id)
   select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k

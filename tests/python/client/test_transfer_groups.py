@@ -97,6 +97,18 @@ def test_the_parked_jobs_of_a_tenant_keep_their_order(client, conn, target, orde
     assert started == [4, 7, 2, 5, 9, 0, 1, 3, 6, 8]
 
 
+def test_a_retry_that_was_exported_with_its_slot_does_not_stop_a_tenant(client, target):
+    """Up to 0.13, a retry kept its slot in any group. Here it does so as part of a sequence."""
+    for number in range(3):
+        client.enqueue("q", number, group_key="g")
+    (job,) = client.claim("q", "w")
+    client.retry(job.job_id, job.token, delay=DAY)
+    assert pop(client) == []
+    lines, _ = edit(client.export_jobs(), "queue", group_limit=2)
+    target.import_jobs(lines)
+    assert pop(target) == [1, 2]
+
+
 def test_the_groups_of_another_queue_do_not_affect_a_policy(client, target):
     """Both queues have the same id."""
     client.alter_queue("q", policy="singleton")
