@@ -8,7 +8,7 @@ import pytest
 
 from harness.load.actor_pool import ActorPool
 from support.postgres.sql import scalar
-from support.schema.injection import NO_SWEEP, inject, insert_at, wrap
+from support.schema.injection import inject, insert_at, wrap
 
 SLOTS = {"a": 3, "b": 3, "own": 2}
 JOBS = 240
@@ -56,7 +56,7 @@ def run(conn, database, order, *faults):
         [json.dumps({"group_order": order})],
     )
     conn.execute("select pgq_sql.set_group_limits('q', 'own', 2)")
-    inject(conn, NO_SWEEP, insert_at("grouped claim update", DELAY), *faults)
+    inject(conn, insert_at("grouped claim update", DELAY), *faults)
     load, pool = Load(), ActorPool(database, seed=1, reconnect=False)
     with pool.running({"producer": (1, load.produce), "consumer": (4, load.consume)}):
         pool.wait_until(lambda: len(load.acked) >= JOBS or load.excess(), "all jobs acked")

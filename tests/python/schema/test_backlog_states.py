@@ -87,7 +87,7 @@ def database_in(state, size, server, template, changes):
             f"select enqueue('q', {state.first_job})",
             "select claim('q', 'w', 1, '1 day')",
             *state.statements,
-            "vacuum (index_cleanup on) job, link, dead_job, failure_hook, passed_over",
+            "vacuum (index_cleanup on) job, link, dead_job, failure_hook, passed_over, parked_rank",
         ):
             conn.execute(statement.format(size=size))
         if state.producer:

@@ -12,7 +12,7 @@ from pgq_sql import UNLIMITED
 from support.postgres.sql import scalar
 from support.schema.backlog_states import clock, each_group, in_groups
 from support.schema.cost import STOPPED_CLOCK
-from support.schema.injection import NO_SWEEP, inject, redefine
+from support.schema.injection import inject, redefine
 
 GROUPS = 6
 ONE_PRIORITY, MIXED_PRIORITIES = (0,), (0, 0, 0, 1, 2)
@@ -208,8 +208,8 @@ def test_through_random_pauses_and_retries(db, seed):
     "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(6, 60))]
 )
 def test_changes_between_sequence_and_tenant_strand_no_job(db, seed):
-    """Neither the test nor its claims sweep, because a sweep would repair a stranded group."""
-    inject(db, NO_SWEEP, *SMALL_WRITE_LIMITS * (seed % 2))
+    """The run never calls sweep(), which would repair a stranded group."""
+    inject(db, *SMALL_WRITE_LIMITS * (seed % 2))
     run = RunWithLimitChanges(db, seed, 3, ONE_PRIORITY if seed % 6 >= 4 else MIXED_PRIORITIES)
     run.play(
         {run.enqueue: 2, run.pause_or_resume: 1, run.claim: 8, run.settle: 6, run.change_limit: 5},

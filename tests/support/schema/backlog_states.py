@@ -63,6 +63,7 @@ PARK_ALL = """
     update job set awaited = true where turn = _turn_holds_slot();
     update job set turn = _turn_parked_group(), resume_at = run_at, run_at = 'infinity'
     where turn = _turn_queued()"""
+RANK_ALL = "select _record_parked_ranks(array(select id from job))"
 UNPARK_ALL = """
     update job set turn = _turn_unparked(), waits_for = null, run_at = _now() where id > 2;
     delete from passed_over"""
@@ -73,6 +74,8 @@ START_ONE_OF_EACH = """update job set turn = _turn_holds_slot(), attempt = 1, to
     where id in (select min(id) from job group by group_key) and id > 1"""
 
 ADVANCE_HEADS = "set test.seconds = '0.5 s'; select _advance_heads(id) from queue"
+URGENT = "priorities => array_fill(1, array[{size}])"
+URGENT_JOB = "select enqueue('q', group_key => 'g0', priority => 9)"
 DEPENDENTS = "depends_on => '{{2}}'"
 SECOND_JOB = "select enqueue('other'); select claim('other', 'w')"
 TRAFFIC = [
@@ -124,6 +127,40 @@ STATES = {
     ),
     "groups at their rate": State(
         [in_groups(groups=5)],
+        queue="""group_limit => 5,
+            options => '{{"group_rate_limit": 1, "group_rate_interval": "1 h"}}'""",
+    ),
+    "urgent job of a full tenant": State(
+        [in_groups(groups=1), "select claim('q', 'w', 1, '1 day')", PARK_ALL, URGENT_JOB],
+        queue="group_limit => 2",
+    ),
+    "urgent backlog of a full tenant": State(
+        [in_groups(URGENT, groups=1), "select claim('q', 'w', 1, '1 day')"],
+        queue="group_limit => 2",
+    ),
+    "urgent backlog of a full tenant, parked, round robin": State(
+        [
+            in_groups(URGENT, groups=1),
+            "select claim('q', 'w', 1, '1 day')",
+            PARK_ALL,
+            RANK_ALL,
+            URGENT_JOB,
+        ],
+        queue=f"group_limit => 2, {ROUND_ROBIN}",
+    ),
+    "cancelled urgent backlog of a tenant": State(
+        [
+            in_groups(URGENT, groups=1),
+            "select claim('q', 'w', 1, '1 day')",
+            in_groups(groups=1, n=100),
+            PARK_ALL,
+            RANK_ALL,
+            "delete from job where id between 3 and {size}",
+        ],
+        queue="group_limit => 2",
+    ),
+    "urgent job of a tenant at its rate": State(
+        [in_groups(URGENT, groups=1), PARK_ALL, RANK_ALL, URGENT_JOB],
         queue="""group_limit => 5,
             options => '{{"group_rate_limit": 1, "group_rate_interval": "1 h"}}'""",
     ),
