@@ -1749,7 +1749,7 @@ declare
   stamp constant timestamptz := _register_job_lanes(ids);
   ended bigint[];
   woken_parents bigint[];
-  delayed bigint[];
+  yielding bigint[];
 begin
   with updated as (
     update job j
@@ -1768,16 +1768,19 @@ begin
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children, j.group_key is not null and j.run_at > _now() as is_delayed
+    returning j.id, j.children,
+      case when j.group_key is not null and (j.run_at > _now() or j.awaited)
+        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end as yields
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.is_delayed)
-  into ended, woken_parents, delayed
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.yields)
+  into ended, woken_parents, yielding
   from updated u;
 
-  -- A tenant has no order to protect, so its other jobs run during the delay.
-  if delayed is not null then
-    perform _free_tenant_slots(delayed);
+  -- A tenant has no order to protect, so its other jobs run during a delay. Without one, a parked
+  -- job may have a higher priority.
+  if yielding is not null then
+    perform _free_tenant_slots(yielding);
   end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
@@ -3293,9 +3296,9 @@ begin
     set turn = case when j.run_at > clock then _turn_queued() else _turn_unparked() end,
       resume_at = case when j.run_at <= clock then _group_position(j) end
     where j.id = any (holders)
-    returning j.run_at, _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(f.item) into items from freed f where f.run_at > clock and (f.item).awaited;
+  select array_agg(f.item) into items from freed f where (f.item).awaited;
   if items is not null then
     perform _unpark_group_jobs(items);
   end if;
@@ -5613,6 +5616,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_own constant integer := 200;
   max_urgent constant integer := 1000;
 begin
   return array(
@@ -5663,7 +5667,7 @@ begin
         offset 0)
     ), urgent as materialized (
       -- 3. The tenants share one scan of the higher lanes, which goes only as far as they need.
-      select j.ctid, j.group_key
+      select j.ctid, j.group_key, l.id as lane_id
       from _lane_heads(target.id, clock) l
       cross join lateral (
         select * from _due_in_lane(l.id, l.head, l.head_id, clock) x where x.ready limit max_urgent
@@ -5671,15 +5675,47 @@ begin
       where l.id > (select min(t.lowest_lane) from tenant t)
       limit max_urgent
     )
-    -- 4. Choose the first of these jobs.
     select chosen.ctid
     from tenant t
+    -- 4. If the highest lane that has work is above its oldest jobs, search for its jobs there.
+    cross join (select (select u.lane_id from urgent u limit 1)) top (lane_id)
+    cross join lateral (
+      select array(
+        select o.ctid
+        from (
+          select * from _waiting_in_group(target.id, t.key, _turn_queued(), tail, clock) w
+          where t.lowest_lane < top.lane_id
+          limit max_own
+        ) o
+        where o.lane_id = top.lane_id and o.run_at <= clock and not o.unevaluated
+        limit t.n)
+      offset 0
+    ) own (ctids)
+    cross join lateral (
+      select own.ctids || array(
+        select u.ctid from urgent u
+        where t.lowest_lane < top.lane_id and cardinality(own.ctids) < t.n and u.group_key = t.key
+        limit t.n)
+      offset 0
+    ) higher (ctids)
+    -- Round robin gives a tenant its turn if its newest job is in the lane. If backlogs hide the
+    -- others from both searches, that job uses the turn.
+    left join lateral (
+      select w.ctid, w.lane_id
+      from job w
+      where t.lowest_lane < top.lane_id and higher.ctids = '{}'
+        and _queue_of(w.lane_id) = target.id and w.group_key = t.key and w.turn = _turn_queued()
+        and _group_position(w) between tail and clock
+      order by _group_position(w) desc, w.id desc
+      limit 1
+    ) newest on newest.lane_id = top.lane_id
+    -- 5. Choose the first of these jobs.
     left join lateral _first_parked(target.id, t.key, 1, clock) parked on true
     cross join lateral (
       select j.ctid, j.lane_id, _group_position(j) as group_position, j.id
       from job j
-      where j.ctid = any (
-          t.ctids || array(select u.ctid from urgent u where u.group_key = t.key limit t.n))
+      where j.ctid = any (t.ctids || higher.ctids || newest.ctid)
+        and j.run_at <= clock
         and not _needs_evaluation(j.linked, j.children)
         and (j.expires_at is null or j.expires_at > clock)
         -- No job passes a parked one, or new jobs could starve those. A slot holder may, because
@@ -7047,7 +7083,9 @@ begin
   end if;
 
   for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
+    select j.id, j.token, j.group_key, s.max_held, s.since,
+      j.group_key is not null
+        and not (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) as in_sequence
     from job j
     left join lateral (
       select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
@@ -7056,8 +7094,8 @@ begin
     order by case when j.group_key is null then j.lane_id end desc,
       _group_position(j), j.id
   loop
-    -- The later jobs of a group are released with its suspect, which preserves their order.
-    in_group := case when claimed.group_key is not null
+    -- The later jobs of a sequence are released with its suspect, which preserves their order.
+    in_group := case when claimed.in_sequence
       then array_position(groups, claimed.group_key) end;
     continue when in_group is null and claimed.max_held is null;
     if in_group is null and held < least(max_held, claimed.max_held) then
@@ -7633,6 +7671,7 @@ declare
   locked text[] := array[]::text[];
   within record;
   taken tid[];
+  waiting tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
@@ -7699,12 +7738,21 @@ begin
       end if;
       -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
       if lane.id > lane.lowest and (limited or target.group_limit > 1) then
-        taken := array(
-          select u.ctid
-          from unnest(taken) u (ctid)
-          cross join lateral (
-            select x.lane_id, x.group_key from job x where x.ctid = u.ctid offset 0) j
-          where j.lane_id >= lane.id or not (select * from _is_tenant(target.id, j.group_key)));
+        select coalesce(array_agg(u.ctid) filter (where not j.waits), '{}'),
+          waiting || array_agg(u.ctid) filter (where j.waits)
+        into taken, waiting
+        from unnest(taken) u (ctid)
+        cross join lateral (
+          select x.lane_id < lane.id and (select * from _is_tenant(target.id, x.group_key))
+          from job x where x.ctid = u.ctid
+          offset 0
+        ) j (waits);
+      end if;
+      -- Their tenants are locked already, so those jobs follow the turns of the others.
+      if not rotating and waiting is not null then
+        taken := taken || array(
+          select j.ctid from job j where j.ctid = any (waiting) and j.lane_id + 0 = lane.id
+          order by _group_position(j), j.id);
       end if;
       candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));

@@ -53,7 +53,9 @@ begin
   end if;
 
   for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
+    select j.id, j.token, j.group_key, s.max_held, s.since,
+      j.group_key is not null
+        and not (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) as in_sequence
     from job j
     left join lateral (
       select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
@@ -62,8 +64,8 @@ begin
     order by case when j.group_key is null then j.lane_id end desc,
       _group_position(j), j.id
   loop
-    -- The later jobs of a group are released with its suspect, which preserves their order.
-    in_group := case when claimed.group_key is not null
+    -- The later jobs of a sequence are released with its suspect, which preserves their order.
+    in_group := case when claimed.in_sequence
       then array_position(groups, claimed.group_key) end;
     continue when in_group is null and claimed.max_held is null;
     if in_group is null and held < least(max_held, claimed.max_held) then

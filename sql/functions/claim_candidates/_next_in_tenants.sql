@@ -3,8 +3,8 @@
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Notes:  The arguments are those of _next_in_groups. Only running jobs use slots here.
---         No index orders a group by priority. So the candidates are its oldest jobs, and its jobs
---         at the front of the higher lanes.
+--         No index orders a group by priority. So the candidates are its oldest jobs, and the more
+--         urgent ones that three bounded searches find.
 create or replace function _next_in_tenants(
   target queue,
   groups text[],
@@ -23,6 +23,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_own constant integer := 200;
   max_urgent constant integer := 1000;
 begin
   return array(
@@ -73,7 +74,7 @@ begin
         offset 0)
     ), urgent as materialized (
       -- 3. The tenants share one scan of the higher lanes, which goes only as far as they need.
-      select j.ctid, j.group_key
+      select j.ctid, j.group_key, l.id as lane_id
       from _lane_heads(target.id, clock) l
       cross join lateral (
         select * from _due_in_lane(l.id, l.head, l.head_id, clock) x where x.ready limit max_urgent
@@ -81,15 +82,47 @@ begin
       where l.id > (select min(t.lowest_lane) from tenant t)
       limit max_urgent
     )
-    -- 4. Choose the first of these jobs.
     select chosen.ctid
     from tenant t
+    -- 4. If the highest lane that has work is above its oldest jobs, search for its jobs there.
+    cross join (select (select u.lane_id from urgent u limit 1)) top (lane_id)
+    cross join lateral (
+      select array(
+        select o.ctid
+        from (
+          select * from _waiting_in_group(target.id, t.key, _turn_queued(), tail, clock) w
+          where t.lowest_lane < top.lane_id
+          limit max_own
+        ) o
+        where o.lane_id = top.lane_id and o.run_at <= clock and not o.unevaluated
+        limit t.n)
+      offset 0
+    ) own (ctids)
+    cross join lateral (
+      select own.ctids || array(
+        select u.ctid from urgent u
+        where t.lowest_lane < top.lane_id and cardinality(own.ctids) < t.n and u.group_key = t.key
+        limit t.n)
+      offset 0
+    ) higher (ctids)
+    -- Round robin gives a tenant its turn if its newest job is in the lane. If backlogs hide the
+    -- others from both searches, that job uses the turn.
+    left join lateral (
+      select w.ctid, w.lane_id
+      from job w
+      where t.lowest_lane < top.lane_id and higher.ctids = '{}'
+        and _queue_of(w.lane_id) = target.id and w.group_key = t.key and w.turn = _turn_queued()
+        and _group_position(w) between tail and clock
+      order by _group_position(w) desc, w.id desc
+      limit 1
+    ) newest on newest.lane_id = top.lane_id
+    -- 5. Choose the first of these jobs.
     left join lateral _first_parked(target.id, t.key, 1, clock) parked on true
     cross join lateral (
       select j.ctid, j.lane_id, _group_position(j) as group_position, j.id
       from job j
-      where j.ctid = any (
-          t.ctids || array(select u.ctid from urgent u where u.group_key = t.key limit t.n))
+      where j.ctid = any (t.ctids || higher.ctids || newest.ctid)
+        and j.run_at <= clock
         and not _needs_evaluation(j.linked, j.children)
         and (j.expires_at is null or j.expires_at > clock)
         -- No job passes a parked one, or new jobs could starve those. A slot holder may, because

@@ -38,6 +38,7 @@ declare
   locked text[] := array[]::text[];
   within record;
   taken tid[];
+  waiting tid[];
 begin
   candidates := array[]::tid[];
   skipped_jobs := 0;
@@ -104,12 +105,21 @@ begin
       end if;
       -- A tenant's jobs lend no priority, so those of lower lanes wait for their own turn.
       if lane.id > lane.lowest and (limited or target.group_limit > 1) then
-        taken := array(
-          select u.ctid
-          from unnest(taken) u (ctid)
-          cross join lateral (
-            select x.lane_id, x.group_key from job x where x.ctid = u.ctid offset 0) j
-          where j.lane_id >= lane.id or not (select * from _is_tenant(target.id, j.group_key)));
+        select coalesce(array_agg(u.ctid) filter (where not j.waits), '{}'),
+          waiting || array_agg(u.ctid) filter (where j.waits)
+        into taken, waiting
+        from unnest(taken) u (ctid)
+        cross join lateral (
+          select x.lane_id < lane.id and (select * from _is_tenant(target.id, x.group_key))
+          from job x where x.ctid = u.ctid
+          offset 0
+        ) j (waits);
+      end if;
+      -- Their tenants are locked already, so those jobs follow the turns of the others.
+      if not rotating and waiting is not null then
+        taken := taken || array(
+          select j.ctid from job j where j.ctid = any (waiting) and j.lane_id + 0 = lane.id
+          order by _group_position(j), j.id);
       end if;
       candidates := candidates || taken[1:wanted];
       perform _spend_locks(coalesce(cardinality(groups), 0));

@@ -31,9 +31,9 @@ begin
     set turn = case when j.run_at > clock then _turn_queued() else _turn_unparked() end,
       resume_at = case when j.run_at <= clock then _group_position(j) end
     where j.id = any (holders)
-    returning j.run_at, _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(f.item) into items from freed f where f.run_at > clock and (f.item).awaited;
+  select array_agg(f.item) into items from freed f where (f.item).awaited;
   if items is not null then
     perform _unpark_group_jobs(items);
   end if;

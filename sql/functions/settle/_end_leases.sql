@@ -30,7 +30,7 @@ declare
   stamp constant timestamptz := _register_job_lanes(ids);
   ended bigint[];
   woken_parents bigint[];
-  delayed bigint[];
+  yielding bigint[];
 begin
   with updated as (
     update job j
@@ -49,16 +49,19 @@ begin
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children, j.group_key is not null and j.run_at > _now() as is_delayed
+    returning j.id, j.children,
+      case when j.group_key is not null and (j.run_at > _now() or j.awaited)
+        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end as yields
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.is_delayed)
-  into ended, woken_parents, delayed
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.yields)
+  into ended, woken_parents, yielding
   from updated u;
 
-  -- A tenant has no order to protect, so its other jobs run during the delay.
-  if delayed is not null then
-    perform _free_tenant_slots(delayed);
+  -- A tenant has no order to protect, so its other jobs run during a delay. Without one, a parked
+  -- job may have a higher priority.
+  if yielding is not null then
+    perform _free_tenant_slots(yielding);
   end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next

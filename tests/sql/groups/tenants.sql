@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(36);
+select plan(44);
 
 create function pg_temp.put(payloads text, key text, priority integer default 0)
 returns void language sql as $$
@@ -66,6 +66,16 @@ begin
   perform pg_temp.put('c', 't', 1);
   return next is(pg_temp.take(n => 3), 'c a b', o || ': an urgent job lends no priority');
 
+  perform pg_temp.restart(o), pg_temp.put('a', 't', 1), pg_temp.put('b', 't');
+  perform pg_temp.put('c', 'u', -1);
+  return next is(pg_temp.take(n => 2), 'a b', o || ': one claim takes several priorities in order');
+
+  perform pg_temp.restart(o), pg_temp.put('a b c', 't'), pg_temp.park();
+  perform pg_temp.put('d', 't', 1), pg_temp.park(), pg_temp.settle('release', 'a');
+  return next is(pg_temp.take(), 'd', o || ': a released job does not pass a more urgent one');
+  perform pg_temp.settle('ack', 'd');
+  return next is(pg_temp.park(), 'a', o || ': it keeps its position within its priority');
+
   -- Older jobs have no hint, because their lane was the lowest when they were parked.
   perform pg_temp.restart(o), pg_temp.put('a b c', 't'), pg_temp.park(), pg_temp.pass(1);
   perform pg_temp.put('d', 't', -1), pg_temp.put('e', 't'), pg_temp.park();
@@ -98,6 +108,16 @@ end
 $$;
 select pg_temp.cases('fifo');
 select pg_temp.cases('round_robin');
+
+-- A tenant gets its turns although it has older jobs of a lower priority.
+create function pg_temp.turns(older integer) returns bigint language sql as $$
+  select pg_temp.restart('round_robin'), pg_temp.backlog(1200, 't');
+  select pg_temp.backlog(older, 'u', -1), pg_temp.pass(1), pg_temp.backlog(20, 'u');
+  select count(*) filter (where p.group_key = 'u' and p.priority = 0)
+  from generate_series(1, 20) i, pop('q', 1 + 0 * i) p;
+$$;
+select is(pg_temp.turns(1), 10::bigint, 'with one such job');
+select is(pg_temp.turns(300), 10::bigint, 'with a backlog of them');
 
 select * from finish();
 rollback;

@@ -57,9 +57,10 @@ class Snooze(Exception):
 class PauseGroup(Snooze):
     """Raise in a handler to pause the job's group for `duration`, or until the time `until`.
 
-    The job keeps its attempt and its place in the group. The worker also releases the group's jobs
-    that it has claimed but not started. A longer pause is not shortened. A job without a group is
-    snoozed for that time. A batch handler pauses the groups of all its jobs.
+    The job keeps its attempt, and its place among the group's jobs of its priority. The worker also
+    releases the group's jobs that it has claimed but not started. A longer pause is not shortened.
+    A job without a group is snoozed for that time. A batch handler pauses the groups of all its
+    jobs.
     """
 
     __module__ = "pgq_sql"
