@@ -79,7 +79,9 @@ class Expected:
     """The operation applied to the job's parent too."""
     rescheduled: bool = False
     waited: bool = False
-    """The job has waited for a signal, which frees its slot in a group with several."""
+    """The job has waited for a signal, which frees its slot in a tenant."""
+    backed_off: bool = False
+    """An operation has retried the job with a delay, which also frees that slot."""
     released_after_failure: bool = False
     """The job has failed without using an attempt, so it is retrying."""
     had_child: bool = False

@@ -166,7 +166,8 @@ class Group(Feature):
             assert cell.add(payload, **self.job) == "inserted"
 
     def order(self, expected):
-        rejoined = expected.left_its_position or (expected.waited and self.limit > 1)
+        delayed = expected.waited or (expected.backed_off and expected.live)
+        rejoined = expected.left_its_position or (delayed and self.limit > 1)
         if expected.fate in ("removed", "restored") or rejoined:
             return "abcx" * expected.live
         return "x" * expected.live + "abc"

@@ -99,7 +99,7 @@ def discard_done(cell):
 def retry(cell, how, job=None):
     assert settle(cell, job or cell.claim(), "retry", how, "failure") == "retried"
     cell.expected.failed_at.append(cell.now)
-    cell.expected.run_at = cell.now + BACKOFF
+    cell.expected.run_at, cell.expected.backed_off = cell.now + BACKOFF, True
 
 
 @operation("release", "release", slow=True, how="one")
@@ -352,9 +352,10 @@ def replace(cell):
     if cell.feature.due(cell.now) > cell.now:
         cell.expected.run_at = cell.feature.due(cell.now)
     if cell.feature.waits or cell.expected.failed_at:
-        # The job is due at once. It keeps its position if it was due, or holds a group's slot.
+        # The job is due at once. It keeps its position if it was due, or holds a sequence's slot.
         due = min(cell.expected.run_at or cell.now, cell.now)
-        cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else due
+        holds_slot = "group_key" in options and cell.settings.get("group_limit", 1) == 1
+        cell.expected.run_at = cell.expected.enqueued_at if holds_slot else due
     if options["dedup_mode"] == "replace":
         cell.expected.enqueued_at = cell.now
     if "depends_on" in options:
