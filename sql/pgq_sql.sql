@@ -40575,8 +40575,9 @@ begin
   -- tenant may be parked behind retries, which now hold no slots.
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
-  where q.current and (q.id = any (existing)
-    or q.version in (select i.new_id from import_id i where i.kind = 'settings'));
+  where q.current and q.id = any (existing || array(
+    select (select v.id from queue v where v.version = i.new_id)
+    from import_id i where i.kind = 'settings'));
 
   insert into imported_job (queue_id, old_id, digest, job_id)
   select k.queue_id, k.old_id, k.digest, _imported_id(k.old_id) from _jobs_to_import() k
