@@ -69,18 +69,29 @@ def test_a_partly_parked_group_keeps_its_order(db):
     assert all(ids == sorted(ids) and len(ids) == 200 for ids in ran.values())
 
 
-@pytest.mark.parametrize("slots", [1, 2])
-def test_a_released_batch_keeps_its_order_through_a_pause(db, slots):
-    db.execute(f"select alter_queue('q', group_limit => {slots})")
+def release_a_batch_and_pause(db):
     add_groups(db, groups=1, n=2100)
     db.execute("""select release_many(array_agg(job_id), array_agg(token))
         from claim_group('q', 'w', 2100)""")
     db.execute("select pause_group('q', 'g0')")
     assert claim(db) == []
     db.execute("select resume_group('q', 'g0')")
+
+
+def test_a_released_batch_keeps_its_order_through_a_pause(db):
+    release_a_batch_and_pause(db)
     run = "select job_id, ack(job_id, token) from claim('q', 'w', 2)"
     started = [job_id for _ in range(3) for job_id, _ in db.execute(run)]
-    assert sorted(started) == list(range(1, 3 * slots + 1))
+    assert started == [1, 2, 3]
+
+
+def test_the_released_batch_of_a_tenant_runs_after_a_pause(db):
+    """The pause parks only a part of the batch, and the other jobs may pass that part."""
+    db.execute("select alter_queue('q', group_limit => 2)")
+    release_a_batch_and_pause(db)
+    run = "select job_id, ack(job_id, token) from claim_group('q', 'w', 300)"
+    started = [job_id for _ in range(20) for job_id, _ in db.execute(run)]
+    assert (started[0], sorted(started)) == (1, list(range(1, 2101)))
 
 
 def test_a_backlog_leaves_the_other_queues_of_a_call_their_jobs(db):

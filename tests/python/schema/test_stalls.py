@@ -164,7 +164,8 @@ class TestHeldGroup:
     def test_a_group_that_advances_in_another_slot_is_not_held(self, client, at, head):
         fail(client, head)
         client.alter_queue("q", group_limit=2)
-        client.enqueue("q", group_key=ODD)
+        for _ in range(2):
+            client.enqueue("q", group_key=ODD)
         client.claim("q", "w", 8, visibility_timeout=timedelta(hours=1))
         at(1000)
         assert client.queue_stats("q").waiting == 1
