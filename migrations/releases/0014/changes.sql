@@ -1770,11 +1770,10 @@ begin
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
     returning j.id, j.children,
-      case when j.group_key is not null and (j.run_at > _now() or j.awaited)
-        then (select * from _is_tenant(_queue_of(j.lane_id), j.group_key)) end as yields
+      j.group_key is not null and (j.run_at > _now() or j.awaited) as may_yield
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.yields)
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.may_yield)
   into ended, woken_parents, yielding
   from updated u;
 
