@@ -23189,6 +23189,7 @@ declare
   ended bigint[];
   woken_parents bigint[];
   yielding bigint[];
+  queue_ids bigint[];
 begin
   with updated as (
     update job j
@@ -23207,18 +23208,26 @@ begin
       -- Jobs of its group may be parked behind a recovered job.
       awaited = case when expired then j.awaited or j.turn is not null else j.awaited end
     where j.id = any (ids)
-    returning j.id, j.children,
+    returning j.id, j.children, j.lane_id,
       j.group_key is not null and (j.run_at > _now() or j.awaited) as may_yield
   )
   select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.may_yield)
-  into ended, woken_parents, yielding
+    array_agg(u.id) filter (where u.children = 0), array_agg(u.id) filter (where u.may_yield),
+    array_agg(_queue_of(u.lane_id)) filter (where u.may_yield)
+  into ended, woken_parents, yielding, queue_ids
   from updated u;
 
   -- A tenant has no order to protect, so its other jobs run during a delay. Without one, a parked
   -- job may have a higher priority.
   if yielding is not null then
-    perform _free_tenant_slots(yielding);
+    -- This test costs sequences half as much as the call.
+    if exists (
+      select from queue q where q.id = any (queue_ids) and q.current and q.group_limit > 1
+      union all
+      select from group_setting s where s.queue_id = any (queue_ids))
+    then
+      perform _free_tenant_slots(yielding);
+    end if;
   end if;
 
   -- A parent that a wait woke early has children = 0. If its children have ended since, the next
@@ -47648,7 +47657,7 @@ begin
     else
       candidates := _first_in_groups(target, front.groups, tail, clock);
     end if;
-    if round > 2 or several then
+    if round > 2 or several and cardinality(free) + cardinality(candidates) > 1 then
       -- A widened scan or a group with several slots can yield more than n candidates.
       candidates := _merge_candidates(free, candidates);
       ungrouped := free;

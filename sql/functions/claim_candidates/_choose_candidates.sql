@@ -90,7 +90,7 @@ begin
     else
       candidates := _first_in_groups(target, front.groups, tail, clock);
     end if;
-    if round > 2 or several then
+    if round > 2 or several and cardinality(free) + cardinality(candidates) > 1 then
       -- A widened scan or a group with several slots can yield more than n candidates.
       candidates := _merge_candidates(free, candidates);
       ungrouped := free;
