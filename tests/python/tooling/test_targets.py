@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from collections import Counter
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,12 @@ from support import targets
 from support.postgres.servers import ROOT
 
 QUICK = "pytest.mark.quick"
+
+
+def test_no_two_test_files_have_one_name():
+    """pytest cannot collect both in one run, and the stages of CI each collect only a part."""
+    names = Counter(path.name for path in (ROOT / "tests/python").glob("*/test_*.py"))
+    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_the_listed_files_exist():
