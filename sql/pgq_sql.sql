@@ -12957,6 +12957,13 @@ begin
   end if;
 
   if limits.slots = unlimited() then
+    -- Without group limits, no claim unparks further jobs. So _unpark_group_jobs must try all,
+    -- and leave the rest to maintenance.
+    if not exists (select from group_setting s where s.queue_id = target.id)
+      and limits.allowance is null
+    then
+      return unlimited()::bigint;
+    end if;
     -- Each call counts the unparked jobs, so their number needs a bound.
     vacant := max_unparked;
   else
@@ -13832,6 +13839,7 @@ declare
   wrapped boolean := false;
   groups text[] := array[]::text[];
   runnable boolean;
+  front_keys text[];
   skipped integer := 0;
 begin
   select * into origin
@@ -13844,6 +13852,26 @@ begin
         target.id, target.group_limit, lane, bound, n + skipped, tail, clock)
     loop
       exit search when wrapped and bound < origin.group_key;
+      -- _groups_below misses a tenant's job between older and newer ones of a lower priority. The
+      -- first jobs of the lane show it, so it cannot wait forever.
+      if not runnable then
+        if front_keys is null then
+          front_keys := array(
+            select distinct j.group_key
+            from (select * from _due_in_lane(lane, tail, 0, clock) x where x.ready limit 1000) j
+            where exists (
+                select from lane l where l.id between _first_lane(target.id) and lane - 1)
+              and (target.group_limit > 1
+                or exists (select from group_setting s where s.queue_id = target.id)));
+        end if;
+        if bound = any (front_keys) then
+          select l.slots > 1 and l.allowance is distinct from 0 and l.slots > (
+            select count(*) from _holders_in_group(target.id, bound, tail) h
+            where l.slots < unlimited() and h.lease_until is not null)
+          into runnable
+          from _group_limits(target, bound, clock) l;
+        end if;
+      end if;
       if runnable and bound <> all (excluded)
         and pg_try_advisory_xact_lock(_group_lock_key(target.id, bound))
       then

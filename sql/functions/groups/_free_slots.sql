@@ -28,6 +28,13 @@ begin
   end if;
 
   if limits.slots = unlimited() then
+    -- Without group limits, no claim unparks further jobs. So _unpark_group_jobs must try all,
+    -- and leave the rest to maintenance.
+    if not exists (select from group_setting s where s.queue_id = target.id)
+      and limits.allowance is null
+    then
+      return unlimited()::bigint;
+    end if;
     -- Each call counts the unparked jobs, so their number needs a bound.
     vacant := max_unparked;
   else

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(44);
+select plan(46);
 
 create function pg_temp.put(payloads text, key text, priority integer default 0)
 returns void language sql as $$
@@ -118,6 +118,17 @@ create function pg_temp.turns(older integer) returns bigint language sql as $$
 $$;
 select is(pg_temp.turns(1), 10::bigint, 'with one such job');
 select is(pg_temp.turns(300), 10::bigint, 'with a backlog of them');
+
+select pg_temp.restart('round_robin'), pg_temp.backlog(300, 'u', -1), pg_temp.pass(1);
+select pg_temp.backlog(400, 't'), pg_temp.pass(1), pg_temp.put('a', 'u'), pg_temp.pass(1);
+select pg_temp.put('b', 'u', -1), pg_temp.pass(1);
+select is(count(*), 1::bigint, 'also between older and newer ones')
+from generate_series(1, 2) i, pop('q', 1 + 0 * i) p where p.payload = '"a"';
+
+select pg_temp.restart('fifo'), pg_temp.backlog(2500, 't'), pg_temp.park();
+select alter_queue('q', group_limit => unlimited());
+select is(count(*), 2498::bigint, 'claims alone start all jobs when the limit is lifted')
+from generate_series(1, 10) i, pg_temp.pass(2 + 0 * i) t, claim('q', 'w', 1000 + 0 * i) c;
 
 select * from finish();
 rollback;
