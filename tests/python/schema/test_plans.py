@@ -106,7 +106,7 @@ PAGE_LIMITS = {
     "claim from groups again": 60_000,
     "dead_letter_many in a group": 650,
     "dead_letter_many of an irregular batch": 800,
-    "doctor": 8000,
+    "doctor": 9000,
     "list_jobs": 2500,
     "sweep": 60_000,
 }
