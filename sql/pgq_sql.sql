@@ -13858,8 +13858,12 @@ begin
         if front_keys is null then
           front_keys := array(
             select distinct j.group_key
-            from (select * from _due_in_lane(lane, tail, 0, clock) x where x.ready limit 1000) j
-            where exists (
+            from _lane_heads(target.id, clock) h
+            cross join lateral (
+              select * from _due_in_lane(h.id, h.head, h.head_id, clock) x where x.ready limit 1000
+            ) j
+            where h.id = lane
+              and exists (
                 select from lane l where l.id between _first_lane(target.id) and lane - 1)
               and (target.group_limit > 1
                 or exists (select from group_setting s where s.queue_id = target.id)));
@@ -39071,6 +39075,23 @@ begin
       select p.id, false, false, p.lane_id, p.group_position
       from _first_parked(target.id, subject.group_key, limits.slots, clock) p
       where limits.slots > 1
+      union
+      select urgent.id, false, false, urgent.lane_id, urgent.group_position
+      from (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join lateral (
+        select w.*
+        from (
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
+          where limits.slots > 1
+          limit 1000
+        ) w
+        where w.lane_id > subject.lane_id and w.run_at <= clock
+          and (w.expires_at is null or w.expires_at > clock)
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
+        limit limits.slots
+      ) urgent
       union
       select subject.id, false, false, subject.lane_id, _group_position(subject)
       where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null

@@ -84,6 +84,23 @@ begin
       from _first_parked(target.id, subject.group_key, limits.slots, clock) p
       where limits.slots > 1
       union
+      select urgent.id, false, false, urgent.lane_id, urgent.group_position
+      from (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join lateral (
+        select w.*
+        from (
+          select * from _waiting_in_group(target.id, subject.group_key, state.turn, tail, clock)
+          where limits.slots > 1
+          limit 1000
+        ) w
+        where w.lane_id > subject.lane_id and w.run_at <= clock
+          and (w.expires_at is null or w.expires_at > clock)
+          and (not w.unevaluated or not exists (
+            select from job j, _explain_links(j.id, j.waits_for, j.on_dead) where j.id = w.id
+            offset 0))
+        limit limits.slots
+      ) urgent
+      union
       select subject.id, false, false, subject.lane_id, _group_position(subject)
       where limits.slots > 1 and subject.run_at <= clock and subject.lease_until is null
     ) candidate

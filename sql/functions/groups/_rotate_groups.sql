@@ -49,8 +49,12 @@ begin
         if front_keys is null then
           front_keys := array(
             select distinct j.group_key
-            from (select * from _due_in_lane(lane, tail, 0, clock) x where x.ready limit 1000) j
-            where exists (
+            from _lane_heads(target.id, clock) h
+            cross join lateral (
+              select * from _due_in_lane(h.id, h.head, h.head_id, clock) x where x.ready limit 1000
+            ) j
+            where h.id = lane
+              and exists (
                 select from lane l where l.id between _first_lane(target.id) and lane - 1)
               and (target.group_limit > 1
                 or exists (select from group_setting s where s.queue_id = target.id)));
